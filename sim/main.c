@@ -52,7 +52,7 @@ static const char *const usage_text =
     "  --queues         add clients that push, pop and move list items instead (1/6)\n"
     "  --bank           add clients that move money between slots, and aim faults at their commits (1/4)\n"
     "  --groups         add clients that read streams through consumer groups (1/4)\n"
-    "  --scenarios A,B  add these scenarios: expiry, bundle, smove, rename, stream, idle (1/4 each), paged (1/5),\n"
+    "  --scenarios A,B  add these scenarios: expiry, bundle, smove, rename, stream, idle (1/4 each),\n"
     "                   growth (1/8), or all\n"
     "  --many-flushes   make one operation in fifty a flush (1/32)\n"
     "  --guests         create and delete users while clients log in as them (1/4)\n"

@@ -12,7 +12,6 @@ enum workload_kind {
     FIELD_TTLS,
     TRANSACTIONS,
     QUEUES,
-    PAGES,
     CACHE,
     CLIENT_CACHES,
     EVENTS,
@@ -101,8 +100,6 @@ static const struct mutant_run {
     [MUTANT_FAREWELL_UNPROVEN] = {5, STRINGS, FAULT_BIT(LOSS) | FAULT_BIT(MEMBERS), 4, STRICT | LONG},
     [MUTANT_HINT_FOR_NOBODY] = {44, STRINGS, MISSED_WRITES | FAULT_BIT(MEMBERS), 4, LONG},
     [MUTANT_REAP_IN_A_MOVE] = {26, STRINGS, FAULT_BIT(LOSS) | FAULT_BIT(MEMBERS), 4, STRICT | LONG},
-    [MUTANT_PAGE_WITHOUT_ANCESTORS] = {2, PAGES, NO_FAULTS, 3, 0},
-    [MUTANT_CONVERSION_READS_ONE] = {2, PAGES, FAULT_BIT(FORGET), 3, 0},
     [MUTANT_USERS_UNSPREAD] = {2, USERS, MISSED_WRITES, 3, LONG},
     [MUTANT_USERS_UNKEPT] = {1, USERS, FAULT_BIT(CRASH) | FAULT_BIT(CRASH_ALL) | FAULT_BIT(STOP), 3, MANY_FAULTS},
     [MUTANT_USERS_UNHEARD] = {45, USERS, MISSED_WRITES, 3, LONG},
@@ -193,10 +190,7 @@ struct run_options mutant_run_options(const struct run_options *given, enum muta
     run.bank = workload == BANK ? BANK_SOME : BANK_NONE;
     run.groups = workload == GROUPS ? GROUPS_SOME : GROUPS_NONE;
     run.guests = workload == USERS ? GUESTS_SOME : GUESTS_NONE;
-    run.scenarios = workload == PAGES       ? SCENARIO_BIT(PAGED)
-                    : workload == IDLE_KEYS ? SCENARIO_BIT(GROWTH)
-                    : workload == TTLS      ? SCENARIO_BIT(EXPIRY)
-                                            : 0;
+    run.scenarios = workload == IDLE_KEYS ? SCENARIO_BIT(GROWTH) : workload == TTLS ? SCENARIO_BIT(EXPIRY) : 0;
     return run;
 }
 

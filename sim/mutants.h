@@ -67,8 +67,6 @@
     X(FAREWELL_UNPROVEN, "farewell-unproven", "a former owner deletes before the owners have what it has")             \
     X(HINT_FOR_NOBODY, "hint-for-nobody", "a hint for one who is no owner any more stays where it is")                 \
     X(REAP_IN_A_MOVE, "reap-in-a-move", "tombstones are reaped while the owners change")                               \
-    X(PAGE_WITHOUT_ANCESTORS, "page-without-ancestors", "a page is converted without the elements of its ancestors")   \
-    X(CONVERSION_READS_ONE, "conversion-reads-one", "pages are converted from one replica's copies")                   \
     X(USERS_UNSPREAD, "users-unspread", "a change of users is answered before all in reach go by it")                  \
     X(USERS_UNKEPT, "users-unkept", "a node keeps the first table of users that it had, and no later one")             \
     X(USERS_UNHEARD, "users-unheard", "a node that starts lets clients in by the users that it knew")                  \

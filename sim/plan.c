@@ -63,8 +63,7 @@ static void draw_beyond_basic(const struct run_options *options, struct run_plan
     if (draws_scenarios && one_in(options, DRAW_GROWTH, 8)) {
         plan->scenarios |= SCENARIO_BIT(GROWTH);
     }
-    const bool draws_upgrade = !options->is_quiet_network && (options->scenarios & SCENARIO_BIT(PAGED)) == 0;
-    plan->has_upgrade = plan->has_upgrade || (draws_upgrade && one_in(options, DRAW_UPGRADE, 5));
+    plan->has_upgrade = plan->has_upgrade || (!options->is_quiet_network && one_in(options, DRAW_UPGRADE, 5));
     plan->has_bank = plan->has_bank || (options->bank == BANK_DRAWN && one_in(options, DRAW_BANK, 4));
     plan->has_groups = plan->has_groups || (options->groups == GROUPS_DRAWN && one_in(options, DRAW_GROUPS, 4));
     plan->changes_keyspaces = one_in(options, DRAW_KEYSPACES, 3);
@@ -135,14 +134,10 @@ struct run_plan plan_draw(const struct run_options *options) {
     if (!options->is_basic) {
         draw_beyond_basic(options, &plan);
     }
-    /* Pages are planted as in a cluster that has trees already. */
-    plan.scenarios &= plan.has_upgrade ? ~SCENARIO_BIT(PAGED) : ~0U;
     /* An atomic batch is written when all its keys are at hand in one step. A real disk caches what was just read, but
      * the simulated one does not, so with slow reads hardly a batch is written. A quarter of the seeds try that. */
     plan.may_read_slowly = (!plan.has_transactions && plan.scenarios == 0 && !plan.has_bank && !plan.has_groups) ||
                            one_in(options, DRAW_SLOW_READS, 4);
-    /* Pages are purged only if the lookups of their neighbours are answered at once, as from such a cache. */
-    plan.may_read_slowly = plan.may_read_slowly && (plan.scenarios & SCENARIO_BIT(PAGED)) == 0;
     return plan;
 }
 

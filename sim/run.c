@@ -6,7 +6,6 @@
 #include "sim/checkers/element_check.h"
 #include "sim/features/feature_run.h"
 #include "sim/checkers/final.h"
-#include "sim/clients/old_pages.h"
 #include "sim/faults/outage.h"
 #include "sim/faults/planned_work.h"
 #include "sim/faults/recent_faults.h"
@@ -260,7 +259,7 @@ static void read_at_the_end(struct run *run, struct run_result *result, uint32_t
     enum { TRIES = 3, FEW_REQUESTS = 16 };
     const struct key_record *record = &run->history.keys[key];
     bool has_type = record->collection != COLLECTION_NONE || record->part == PART_QUEUE;
-    /* A node that takes a handful of requests at once may be busy with a conversion. */
+    /* A node that takes a handful of requests at once may be busy with background work. */
     uint32_t tries = run->cluster.options.max_requests < FEW_REQUESTS ? TRIES : 1;
     size_t index = workload_insist(&run->workload, node, key, is_typed ? key_read_operation(record) : OP_READ, tries);
     const struct op_record *read = &run->history.operations[index];
@@ -379,25 +378,6 @@ static void wait_for_words_under_way(struct run *run) {
     } while (run->account.let_go != let_go_before && waited < 20);
 }
 
-/* After a conversion, the pages, the root's version vector and the root's mark are purged one after the other. Each
- * needs a round of the reaper, so the run goes on for as long as the rounds purge something. Conversions and purges
- * both need epochs, which wait for a clock that is far behind. */
-static void wait_for_purging(struct run *run) {
-    enum { ROUND_S = 15, ROUNDS_MAX = 6, CLOCK_WAIT_MS_MAX = 120000 };
-    uint64_t let_go_before;
-    uint32_t rounds = 0;
-    uint64_t latest_ms = hybrid_time_wall(run->account.latest).ms;
-    uint64_t slowest_ms = cluster_clocks(&run->cluster).slowest_ms;
-    if (latest_ms > slowest_ms) {
-        pass(run,
-             (latest_ms - slowest_ms < CLOCK_WAIT_MS_MAX ? latest_ms - slowest_ms : CLOCK_WAIT_MS_MAX) * NS_PER_MS);
-    }
-    do {
-        let_go_before = run->account.let_go;
-        pass(run, ROUND_S * NS_PER_S);
-    } while (run->account.let_go != let_go_before && ++rounds < ROUNDS_MAX);
-}
-
 /* Hints and exchange alone make replicas equal: reading then finds nothing to repair. */
 static void converge(struct run *run, struct run_result *result) {
     if (run->world.failed) {
@@ -408,9 +388,6 @@ static void converge(struct run *run, struct run_result *result) {
         region_run_await_convergence(run->regions);
     } else {
         pass(run, CONVERGENCE_S * NS_PER_S);
-    }
-    if ((run->plan.scenarios & SCENARIO_BIT(PAGED)) != 0) {
-        wait_for_purging(run);
     }
     check_keyspaces(run, result);
     if (!run->world.failed) {
@@ -475,9 +452,6 @@ static void run_workloads(const struct run_options *options, struct run_result *
         if (node_takes_part(&run->cluster.nodes[index])) {
             node_start(&run->cluster.nodes[index]);
         }
-    }
-    if ((run->plan.scenarios & SCENARIO_BIT(PAGED)) != 0) {
-        old_pages_plant(&run->nemesis, &run->history, !options->is_quiet_network);
     }
     if (run->plan.has_guests) {
         guests_start(&run->guests);

@@ -17,9 +17,8 @@ void element_account_init(struct element_account *elements, struct account *acco
     ENSURE(elements->keys != NULL);
     for (uint32_t index = 0; index < history->key_count; index++) {
         elements->keys[index].described = &history->keys[index];
-        elements->keys[index].is_unfollowed = key_began_paged(&history->keys[index]) ||
-                                              history->keys[index].part == PART_ACCOUNT ||
-                                              history->keys[index].part == PART_GROUP_STREAM;
+        elements->keys[index].is_unfollowed =
+            history->keys[index].part == PART_ACCOUNT || history->keys[index].part == PART_GROUP_STREAM;
     }
     map_init(&elements->versions, 1024);
     elements->memory = (struct arena){0};
@@ -337,13 +336,6 @@ static struct dot new_total(const struct change_of_copy *change, struct view nam
     return (struct dot){0};
 }
 
-/* A conversion drops the counters that a string hides, and takes no dot for that. */
-static bool is_hidden_counter(const struct version_record *version, const struct contents *contents) {
-    const struct value *latest = object_latest(&contents->object);
-    return version->held.version.role == VERSION_TOTAL && !version->held.is_in_part && contents->set != NULL &&
-           latest != NULL && latest->type == VALUE_STRING && latest->time.value > version->held.version.time.value;
-}
-
 #define CAUSELESS_REMOVAL "a write removed a version that no command under way removes"
 
 static void note_removal(struct element_account *elements, const struct change_of_copy *change,
@@ -362,13 +354,10 @@ static void note_removal(struct element_account *elements, const struct change_o
         return; /* sim/checkers/queues.h judges which items a client may take */
     }
     removal->causes = causes_find(elements, key, version->element, is_total);
-    /* An increment or a conversion carries totals and counters over into a new total. */
+    /* An increment carries totals over into a new total. */
     const struct dot total = is_total ? new_total(change, version->held.name) : (struct dot){0};
     if (total.n != 0) {
         removal->causes.count = 0;
-        if (!version->held.is_in_part) {
-            increments_note_move(key, version->held.version.dot, total);
-        }
     } else if (removal->causes.count == 0 && change->write->is_only_proposed) {
         change->write->removed_without_cause = version;
     } else if (removal->causes.count == 0) {
@@ -383,10 +372,6 @@ static void check_missing(struct element_account *elements, const struct change_
     for (uint32_t i = 0; i < key->open.count; i++) {
         struct version_record *version = key->open.items[i];
         const bool is_gone = version->mark != key->records && contents_have_seen(&change->contents, &version->held);
-        if (is_gone && !is_removed(version) && is_hidden_counter(version, &change->contents)) {
-            version->is_given_up = true;
-            increments_note_move(key, version->held.version.dot, (struct dot){0});
-        }
         const bool is_explained = is_gone && is_dead(elements, key, version, &change->contents);
         if (is_gone && !is_explained && change->write != NULL && !version->is_given_up) {
             note_removal(elements, change, version);

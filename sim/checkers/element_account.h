@@ -11,8 +11,7 @@
  *   G3, G4  Only coordinators make versions. No dot is assigned twice, and no command is applied twice.
  *   G7      A read shows the latest acknowledged value of a field that nothing has removed.
  *
- * It does not follow the versions of a key that began paged, because no coordinator assigns their dots. It leaves the
- * bank's accounts to sim/checkers/bank_check.h.
+ * It leaves the bank's accounts to sim/checkers/bank_check.h.
  *
  * It also answers for G9, G10 and G14 whether a disk has a write. sim/checkers/element_check.h judges what clients saw.
  */

@@ -55,7 +55,7 @@ struct version_record {
     bool has_twin; /* a SET with a second round, or a list item that moved back */
     bool has_expired;
     bool is_purged;
-    bool is_given_up; /* no replica had it at a stable point, or it was a counter under a string at the conversion */
+    bool is_given_up; /* no replica had it at a stable point */
 };
 
 struct version_list {
@@ -70,10 +70,7 @@ struct increment {
     uint32_t field;
     struct dot dot;
     struct hybrid_time time;
-    bool is_in_part;
     struct dot_set seen;      /* the dots of the part that its coordinator had applied */
-    struct dot moved_to;      /* of a counter: the total that it became when it moved into the part */
-    bool may_be_dropped;      /* a counter that was hidden by a string when the others moved */
     struct instant stable_at; /* when it was first among the key's stable dots; 0: never */
 };
 
@@ -83,8 +80,6 @@ struct reset_record {
     uint32_t field; /* ANY_ELEMENT: all of them */
     uint32_t increment_count;
     struct causes causes;
-    bool has_part;
-    struct dot_set value_dots;
     struct dot_set part_dots;
     struct dot_set partial;
 };
@@ -103,7 +98,7 @@ struct element_key {
     struct wall_time expired_before; /* the latest that any copy has recorded */
     struct dot_set stable;           /* every replica had these when it purged or forgot something */
     uint64_t records;
-    /* It began paged, it is an account of the bank, or a write could not be read because its node was rolled back to a
+    /* It is an account of the bank, or a write could not be read because its node was rolled back to a
      * damaged tree. */
     bool is_unfollowed;
     struct increment *increments;
@@ -133,8 +128,6 @@ bool causes_are_acknowledged(const struct history *history, const struct causes 
 /* One command on a hash, a set or a sorted set, or a SET or DEL of its key. */
 void increments_note_command(struct element_account *elements, struct element_key *key,
                              const struct write_record *write, const struct trace_record *record);
-/* A conversion has moved the counter with that dot into a total, or has dropped it if `total` is dot 0. */
-void increments_note_move(struct element_key *key, struct dot counter, struct dot total);
 /* Reports it if an increment of that write belongs to the same command as another that has happened. */
 void increments_check_once(struct element_account *elements, struct element_key *key, const struct write_record *write);
 void increments_note_stable(struct element_key *key, struct instant now);

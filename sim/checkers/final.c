@@ -3,7 +3,6 @@
 #include "links/lane.h"
 #include "replica/hints/hint_record.h"
 #include "replica/collections/tree_nodes.h"
-#include "ring/page.h"
 #include "ring/regional_key.h"
 #include "sim/checkers/divergence.h"
 #include "sim/checkers/parts.h"
@@ -472,10 +471,6 @@ struct tree_check {
 
 static void check_part(void *self, struct node *node, bool is_hint, struct view name, const struct object *object) {
     struct tree_check *check = self;
-    if (object->is_split || page_is(name)) {
-        check->failed_key = history_find_key(check->history, name)->name;
-        check->problem = "its pages were not converted and purged";
-    }
     if (object->collection == NULL || is_hint || check->problem != NULL) {
         return;
     }

@@ -1,7 +1,5 @@
 #include "sim/checkers/history.h"
 
-#include "ring/page.h"
-
 #include "base/ensure.h"
 
 #include <stdlib.h>
@@ -58,8 +56,7 @@ void history_index_keys(struct history *history) {
     }
 }
 
-struct key_record *history_find_key(const struct history *history, struct view stored) {
-    struct view name = page_owner(stored);
+struct key_record *history_find_key(const struct history *history, struct view name) {
     uint64_t place = hash64(name, 0) % history->key_table_size;
     for (; history->key_table[place] != 0; place = (place + 1) % history->key_table_size) {
         struct key_record *key = &history->keys[history->key_table[place] - 1];
@@ -93,10 +90,6 @@ bool operation_only_reads(enum operation_name name) {
 bool key_has_causal_account(const struct key_record *key) {
     return key->collection == COLLECTION_NONE && key->part != PART_QUEUE && key->part != PART_SCENARIO &&
            key->part != PART_ACCOUNT && key->part != PART_MARKER && key->part != PART_GROUP_STREAM;
-}
-
-bool key_began_paged(const struct key_record *key) {
-    return key->part == PART_SCENARIO && key->scenario == SCENARIO_PAGED;
 }
 
 enum operation_name key_read_operation(const struct key_record *key) {

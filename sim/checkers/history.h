@@ -129,7 +129,6 @@ enum scenario {
     SCENARIO_SMOVE,
     SCENARIO_RENAME,
     SCENARIO_STREAM,
-    SCENARIO_PAGED,
     SCENARIO_IDLE,
     SCENARIO_GROWTH,
     SCENARIO_KINDS,
@@ -240,8 +239,6 @@ bool operation_is_on(const struct history *history, const struct op_record *oper
 
 /* True if sim/checkers/account.h follows the key; sim/checkers/element_account.h follows the others. */
 bool key_has_causal_account(const struct key_record *key);
-/* It began as a paged collection of release 0.2.0 (sim/clients/old_pages.h). */
-bool key_began_paged(const struct key_record *key);
 /* The operation that reads all of the key by the command of its type. */
 enum operation_name key_read_operation(const struct key_record *key);
 

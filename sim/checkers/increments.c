@@ -25,7 +25,6 @@ static void note_increment(struct element_account *elements, struct element_key 
                                         .field = field_of_name(change->name),
                                         .dot = change->dot,
                                         .time = object->context.greatest,
-                                        .is_in_part = object->collection != NULL,
                                         .seen = element_keep_dots(elements, seen.part_dots)};
     const bool is_known = increment.id != 0 && increment.id <= history->value_count;
     const struct op_record *writer = is_known ? &history->operations[history->writer_of[increment.id]] : NULL;
@@ -52,8 +51,6 @@ static void note_reset(struct element_account *elements, struct element_key *key
         .field = field,
         .increment_count = key->increment_count,
         .causes = causes_find(elements, key, field, false),
-        .has_part = object->collection != NULL,
-        .value_dots = element_keep_dots(elements, seen.value_dots),
         .part_dots = element_keep_dots(elements, seen.part_dots),
         .partial = element_keep_dots(elements, seen.partial),
     };
@@ -78,16 +75,6 @@ void increments_note_command(struct element_account *elements, struct element_ke
     }
 }
 
-void increments_note_move(struct element_key *key, struct dot counter, struct dot total) {
-    for (size_t index = 0; index < key->increment_count; index++) {
-        struct increment *increment = &key->increments[index];
-        if (increment->dot.actor == counter.actor && increment->dot.n <= counter.n) {
-            increment->moved_to = total.n != 0 ? total : increment->moved_to;
-            increment->may_be_dropped = increment->may_be_dropped || total.n == 0;
-        }
-    }
-}
-
 void increments_note_stable(struct element_key *key, struct instant now) {
     for (size_t index = 0; index < key->increment_count; index++) {
         struct increment *increment = &key->increments[index];
@@ -104,14 +91,11 @@ enum certainty { NEVER, PERHAPS, SURELY };
 /* A context loses a writer once that writer's totals are removed or folded into another's. A part knows its partial
  * dots only for some of its elements. */
 static enum certainty has_seen(const struct reset_record *reset, const struct increment *increment) {
-    const bool covers_counter = !increment->is_in_part && dot_set_has(reset->value_dots, increment->dot);
-    const struct dot total = increment->is_in_part ? increment->dot : increment->moved_to;
-    if ((covers_counter && (increment->moved_to.n == 0 || !reset->has_part)) ||
-        (total.n != 0 && dot_set_has(reset->part_dots, total))) {
+    if (dot_set_has(reset->part_dots, increment->dot)) {
         return SURELY;
     }
     const bool may_be_forgotten = increment->stable_at.ns != 0 && increment->stable_at.ns <= reset->write->made.ns;
-    return covers_counter || may_be_forgotten || (total.n != 0 && dot_set_has(reset->partial, total)) ? PERHAPS : NEVER;
+    return may_be_forgotten || dot_set_has(reset->partial, increment->dot) ? PERHAPS : NEVER;
 }
 
 static enum certainty counts(const struct element_account *elements, const struct element_key *key, uint32_t index) {
@@ -122,7 +106,7 @@ static enum certainty counts(const struct element_account *elements, const struc
         increment->time.value <= element_flush_floor(elements, key)) {
         return NEVER;
     }
-    enum certainty certainty = outcome == OP_OK && !increment->may_be_dropped ? SURELY : PERHAPS;
+    enum certainty certainty = outcome == OP_OK ? SURELY : PERHAPS;
     for (size_t place = 0; place < key->reset_count; place++) {
         const struct reset_record *reset = &key->resets[place];
         const bool applies = index < reset->increment_count && write_has_happened(reset->write) &&

@@ -2,7 +2,6 @@
 
 #include "replica/due.h"
 #include "replica/sync/trees.h"
-#include "ring/page.h"
 #include "shared/cleanup.h"
 #include "shared/floor.h"
 #include "shared/shard_state.h"
@@ -62,7 +61,7 @@ static void count_if_expired(void *self, struct node *node, bool is_hint, struct
     uint32_t *counts = self;
     struct partition partition = ring_partition_of_key(node->cluster->ring, key);
     uint64_t expires_at_ms = object_life(object).expires_at_ms;
-    if (!is_hint && !page_is(key) && expires_at_ms != 0 &&
+    if (!is_hint && expires_at_ms != 0 &&
         expires_at_ms <= shard_of(node, partition)->due->partitions[partition.value].counted_ms) {
         counts[partition.value]++;
     }

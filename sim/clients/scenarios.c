@@ -1,7 +1,6 @@
 #include "sim/clients/scenarios.h"
 
 #include "sim/checkers/element_rules.h"
-#include "sim/clients/old_pages.h"
 #include "sim/clients/scenario_request.h"
 
 #include <stdio.h>
@@ -179,15 +178,6 @@ static void write_stream(struct scene *scene, struct scenario_request *request) 
     }
 }
 
-/* ---- paged ---- */
-
-/* Most of the planted fields are never written again, so that every read must show them. */
-static void write_paged(struct scene *scene, struct scenario_request *request) {
-    const uint32_t field = 1 + (PAGED_FIELDS / SCENARIO_FIELDS) * draw_below(scene, SCENARIO_FIELDS);
-    scenario_request_init(request, scene->client, OP_SCENARIO_WRITE, scene->drawn, "writing a paged key");
-    (draw_below(scene, 3) == 0 ? scenario_request_remove : scenario_request_put)(request, scene->drawn, field);
-}
-
 /* ---- idle ---- */
 
 /* A checker can prove that a write was lost only after the key's replicas have converged, and only if nothing has
@@ -329,8 +319,6 @@ static const struct scenario_kind {
     [SCENARIO_SMOVE] = {"smove", write_moving, true, false, 2, {VALUE_MEMBER, VALUE_MEMBER}, NULL},
     [SCENARIO_RENAME] = {"rename", write_renaming, true, true, 2, {VALUE_FIELD, VALUE_FIELD}, NULL},
     [SCENARIO_STREAM] = {"stream", write_stream, false, false, 1, {VALUE_ENTRY}, NULL},
-    [SCENARIO_PAGED] =
-        {"paged", write_paged, false, false, 4, {VALUE_FIELD, VALUE_FIELD, VALUE_FIELD, VALUE_FIELD}, NULL},
     [SCENARIO_IDLE] = {.name = "idle", .begin_turn = begin_idle},
     [SCENARIO_GROWTH] = {.name = "growth", .begin_turn = begin_growth},
 };

@@ -6,7 +6,6 @@
  *   smove    members that move from one set to another
  *   rename   a hash that is filled under one name and then renamed to the name that readers use
  *   stream   XADD, XDEL, XTRIM and XRANGE
- *   paged    hashes that begin in the pages of release 0.2.0, and are used while they are converted
  *   idle     many hashes and sorted sets; each expires or becomes a string, gets one element, and is then only read
  *   growth   many hashes and sorted sets; each is read while it gets one element after another
  *

@@ -39,6 +39,9 @@ static void run_command(struct player *player, struct old_collection *collection
     } else {
         play_fail(player, "expected a lowercase command of at most %d words that writes a collection", WORDS_MAX);
     }
+    if (object_needs_migration(&collection->object)) {
+        play_fail(player, "no node stores counters in this format, so an increment cannot be planted");
+    }
     buffer_release(&reply);
 }
 

@@ -62,7 +62,6 @@ struct region_plan region_plan_draw(const struct run_options *options, struct ru
 
     run->has_outage = options->has_outage || (run->has_outage && one_in(&plan, 2));
     run->has_upgrade = options->has_upgrade;
-    run->scenarios &= ~SCENARIO_BIT(PAGED);
     if ((plan.faults & REGION_FAULT_BIT(LOSE)) != 0) {
         /* A lost region can take along a flush or a change of users that only it knew of. */
         run->has_guests = run->has_groups = false;

@@ -1,7 +1,6 @@
 #include "sim/world/trace_line.h"
 
 #include "orset/header.h"
-#include "ring/page.h"
 #include "sim/checkers/contents.h"
 #include "version/counter.h"
 
@@ -85,18 +84,10 @@ static void add_name(struct line *line, struct view name) {
     }
 }
 
-static void add_key(struct line *line, struct view key) {
-    struct page_place place;
-    add_name(line, page_root(key, &place));
-    if (place.digits > 0) {
-        add(line, "/%0*llx", (int)place.digits, (unsigned long long)(place.hash >> (64 - 4 * place.digits)));
-    }
-}
-
 static void add_value(struct line *line, const struct value *value) {
     add(line, " ");
     if (value_is_element(value)) {
-        add_name(line, view_equal(element_name(value), page_presence()) ? VIEW("(presence)") : element_name(value));
+        add_name(line, element_name(value));
         add(line, "=");
     }
     if (value->type == VALUE_TOMBSTONE) {
@@ -144,10 +135,7 @@ static void add_part(struct line *line, const struct collection_part *part, stru
 
 void trace_line(struct world *world, uint32_t node, const struct trace_record *record) {
     struct line line = {.used = 0};
-    add_key(&line, record->key);
-    if (record->object != NULL && record->object->is_split) {
-        add(&line, " (split)");
-    }
+    add_name(&line, record->key);
     for (uint32_t index = 0; record->object != NULL && index < record->object->value_count; index++) {
         add_value(&line, &record->object->values[index]);
     }

@@ -16,9 +16,9 @@
 #include <string.h>
 
 static const struct command *const commands[] = {
-    &command_server,  &command_init,   &command_dev,      &command_sandbox,  &command_check_config,
-    &command_cluster, &command_backup, &command_restore,  &command_import,   &command_export,
-    &command_key,     &command_cert,   &command_commands, &command_settings, &command_version,
+    &command_server, &command_init,     &command_dev,      &command_sandbox, &command_check_config, &command_cluster,
+    &command_backup, &command_restore,  &command_import,   &command_export,  &command_migrate,      &command_key,
+    &command_cert,   &command_commands, &command_settings, &command_version,
 };
 
 enum { COMMAND_COUNT = sizeof(commands) / sizeof(commands[0]) };

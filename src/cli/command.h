@@ -28,6 +28,7 @@ extern const struct command command_check_config;
 extern const struct command command_cluster;
 extern const struct command command_backup;
 extern const struct command command_restore;
+extern const struct command command_migrate;
 extern const struct command command_import;
 extern const struct command command_export;
 extern const struct command command_key;

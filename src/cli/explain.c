@@ -283,20 +283,3 @@ bool explain_render(const struct resp_reply *reply, struct buffer *text) {
     add_verdict(text, replicas, is_linearizable);
     return true;
 }
-
-const char *explain_counting_command(const struct resp_reply *reply) {
-    static const struct {
-        const char *kind;
-        const char *command;
-    } kinds[] = {{"hash", "HLEN"}, {"set", "SCARD"}, {"zset", "ZCARD"}, {"list", "LLEN"}};
-    const struct resp_reply *replicas = reply_field(reply, "replicas");
-    for (size_t i = 0; i < replicas->count; i++) {
-        for (size_t kind = 0; kind < sizeof(kinds) / sizeof(kinds[0]); kind++) {
-            const struct resp_reply *replica = &replicas->items[i];
-            if (field_is(replica, "has-pages", "1") && field_is(replica, "kind", kinds[kind].kind)) {
-                return kinds[kind].command;
-            }
-        }
-    }
-    return NULL;
-}

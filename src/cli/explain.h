@@ -9,7 +9,4 @@
 /* Appends the text. False when the reply is nothing like an explanation. */
 bool explain_render(const struct resp_reply *reply, struct buffer *text);
 
-/* Of a large collection, whose elements mostly lie elsewhere, the command that counts them all; else NULL. */
-const char *explain_counting_command(const struct resp_reply *reply);
-
 #endif

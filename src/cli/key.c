@@ -45,19 +45,6 @@ static bool ask(struct client *client, const struct place *place, const char *ke
     return is_refused || client_ask(client, request, 2, TIMEOUT_MS, reply);
 }
 
-/* The replicas tell of the key's own record alone. */
-static void print_size(struct client *client, const char *counting, const char *key) {
-    const struct resp_reply *reply;
-    const struct view request[] = {view_of_string(counting), view_of_string(key)};
-    bool is_told = client_ask(client, request, 2, TIMEOUT_MS, &reply) && reply->kind == RESP_REPLY_INTEGER;
-    if (is_told) {
-        printf("%s counts %lld elements", counting, (long long)reply->integer);
-    } else {
-        printf("%s cannot count the elements right now", counting);
-    }
-    printf(": this is a large collection. Most of its elements are stored in pages, which are not shown here.\n");
-}
-
 static int explain(const struct command *command, const char *key, const struct place *place) {
     struct client client;
     client_init(&client);
@@ -66,11 +53,7 @@ static int explain(const struct command *command, const char *key, const struct 
     if (!ask(&client, place, key, &reply)) {
         command_complain(command, "%s", client.error);
     } else {
-        const char *counting = explain_counting_command(reply);
         code = print_explanation(command, reply);
-        if (counting != NULL) {
-            print_size(&client, counting, key);
-        }
     }
     client_release(&client);
     return code;

@@ -27,7 +27,6 @@
 #include "members/users.h"
 #include "regions/shipping.h"
 #include "transactions/commit/redo.h"
-#include "upgrade/conversion.h"
 #include "queries/publish.h"
 #include "repair/exchange.h"
 #include "repair/farewell.h"
@@ -90,7 +89,6 @@ void core_list_metrics(const struct shard *shard, const struct figure_list *list
         records_figures,
         transactions_figures,
         users_figures,
-        conversions_figures,
         redos_figures,
         eviction_figures,
         leaders_figures,

@@ -17,7 +17,6 @@
 #include "eviction/eviction.h"
 #include "expiry/expiry_announcer.h"
 #include "routing/inquiry.h"
-#include "routing/old_formats.h"
 #include "coordinator/region_choice.h"
 #include "routing/read_batch.h"
 #include "routing/relay.h"
@@ -55,7 +54,6 @@
 #include "transactions/commit/participant.h"
 #include "transactions/commit/redo.h"
 #include "transactions/revocation.h"
-#include "upgrade/conversion.h"
 #include "queries/listing.h"
 #include "queries/publish.h"
 #include "queries/remote_copies.h"
@@ -258,7 +256,6 @@ static void allocate_data_modules(struct shard *shard) {
     ALLOCATE(listing);
     ALLOCATE(publish);
     ALLOCATE(notifications);
-    ALLOCATE(conversions);
     ALLOCATE(region_rings);
     ALLOCATE(scoped_replies);
     ALLOCATE(remote_copies);
@@ -313,9 +310,7 @@ static struct shard_calls calls_up(void) {
                                 .intercept_lagging = delegation_begin,
                                 .has_delegated_lock = delegation_may_hold_lock,
                                 .is_key_held = coordinator_holds_key,
-                                .intercept_paged = old_formats_intercept,
                                 .write_upkeep = coordinator_write_upkeep,
-                                .convert = conversions_request,
                                 .keyspaces_changed = keyspaces_changed,
                                 .switch_has_reached = equalizing_has_reached,
                                 .expiry_changed = expiry_queue_changed,
@@ -412,7 +407,6 @@ struct shard *shard_new(const struct shard_options *options, struct moment momen
     lanes_init(shard);
     speed_init(shard);
     requests_init(shard);
-    conversions_init(shard);
     stored_data_init(shard);
     informed_init(shard);
     exchange_init(shard);
@@ -471,7 +465,6 @@ void shard_free(struct shard *shard) {
     leaders_release(shard);
     redos_release(shard);
     redo_log_release(shard);
-    conversions_release(shard);
     replica_release(shard);
     heads_release(shard);
     horizons_release(shard);

@@ -63,7 +63,6 @@
 #include "transactions/commit/participant.h"
 #include "transactions/commit/redo.h"
 #include "transactions/transactions.h"
-#include "upgrade/conversion.h"
 #include "links/impairment.h"
 
 /* ---- time ---- */
@@ -129,7 +128,6 @@ void shard_beat(struct shard *shard, struct alarm *alarm) {
     cache_scan_continue(shard);
     eviction_tick(shard);
     expiry_announcer_tick(shard);
-    conversions_beat(shard);
     delegation_tick(shard);
     attempts_tick(shard);
     receipts_tick(shard);

@@ -14,7 +14,6 @@
 #include "front/tracking/accesses.h"
 #include "front/access/users.h"
 #include "ring/database.h"
-#include "ring/page.h"
 #include "wire/key_delta.h"
 #include "wire/limit_errors.h"
 #include "front/key_consistency.h"
@@ -129,8 +128,8 @@ bool call_key_fits(struct call *call, struct view key) {
     if (!key_is_short(call, key)) {
         return false;
     }
-    if (call->session->database == 0 && page_has_mark(key)) {
-        call_error(call, VIEW("ERR the key starts with a 7-byte prefix that is reserved for large collections; use "
+    if (call->session->database == 0 && key_has_retired_mark(key)) {
+        call_error(call, VIEW("ERR the key starts with a 7-byte prefix that is reserved for internal records; use "
                               "another key name"));
         return false;
     }

@@ -3,7 +3,6 @@
 #include "base/mutant.h"
 #include "orset/expiries.h"
 #include "orset/merge.h"
-#include "orset/page_walk.h"
 #include "orset/part_values.h"
 #include "orset/upkeep.h"
 
@@ -249,7 +248,7 @@ static void describe(struct collection_part *part, const struct orset *set) {
         (header->expiring_count > 0 ? PART_HAS_FIELD_TTLS : 0) |
         (all_fields_expire && !MUTANT(HASH_OUTLIVES_FIELDS) ? PART_ENDS_WITH_FIELDS : 0) |
         (has_writers || state->partial.count > 0 ? PART_MAY_FORGET : 0) | (has_claims ? PART_HAS_TTL_CLAIMS : 0) |
-        (hides_versions ? PART_HAS_EXPIRED : 0) | (dot_set_has(state->context, PAGE_WALK_END) ? PART_HAS_PAGES : 0);
+        (hides_versions ? PART_HAS_EXPIRED : 0);
 }
 
 static struct object with_part(const struct object *object, const struct collection_part *part,

@@ -6,10 +6,9 @@
 #include "orset/read.h"
 #include "version/element.h"
 
-/* Counters and the elements of a paged collection's root stay values until they are converted (upgrade/conversion.h).
- */
-static bool is_tree_value(const struct object *object, const struct value *value) {
-    return value_is_element(value) && !value_is_counter(value) && !object->is_split;
+/* Counters have too many actors for one context, so migration/counters.h converts them separately. */
+static bool is_tree_value(const struct value *value) {
+    return value_is_element(value) && !value_is_counter(value);
 }
 
 struct object object_without_tree_values(const struct object *object, struct arena *arena) {
@@ -18,7 +17,7 @@ struct object object_without_tree_values(const struct object *object, struct are
     rest.values = values;
     rest.value_count = 0;
     for (uint32_t i = 0; i < object->value_count; i++) {
-        if (!is_tree_value(object, &object->values[i])) {
+        if (!is_tree_value(&object->values[i])) {
             values[rest.value_count++] = object->values[i];
         }
     }
@@ -51,10 +50,9 @@ static struct piece_entry entry_of_value(const struct value *value, struct expir
 }
 
 /* A value whose own expiry time had passed before the latest one was set stays expired. */
-static bool is_converted(const struct object *object, const struct value *value, struct expiry hour) {
+static bool is_converted(const struct value *value, struct expiry hour) {
     uint64_t expires_ms = value_expiry(value, hour).at.ms;
-    return is_tree_value(object, value) && (expires_ms == 0 || expires_ms == hour.at.ms) &&
-           value->dot.n < DOT_NUMBER_MAX;
+    return is_tree_value(value) && (expires_ms == 0 || expires_ms == hour.at.ms) && value->dot.n < DOT_NUMBER_MAX;
 }
 
 /* A replica that has missed the TTL takes each value's timestamp for its birth, and a fast clock can have put that
@@ -65,7 +63,7 @@ static struct wall_time cutoff_of_values(const struct object *object, struct exp
     for (uint32_t i = 0; ttl.at.ms != 0 && i < object->value_count; i++) {
         const struct value *value = &object->values[i];
         const uint64_t written_ms = hybrid_time_wall(value->time).ms;
-        if (!is_converted(object, value, ttl) || written_ms < ttl.at.ms) {
+        if (!is_converted(value, ttl) || written_ms < ttl.at.ms) {
             continue;
         }
         if (value_expiry(value, ttl).at.ms == 0) {
@@ -83,15 +81,15 @@ static struct piece piece_of_values(const struct object *object, struct register
     size_t count = 0;
     for (uint32_t i = 0; i < object->value_count; i++) {
         const struct value *value = &object->values[i];
-        if (is_converted(object, value, hour)) {
+        if (is_converted(value, hour)) {
             const struct registers added = {.added = value->time, .added_kind = value->type};
             *registers = registers_merge(registers, &added, arena);
             entries[count++] = entry_of_value(value, hour, arena);
         }
     }
-    if (!object->is_split && hour.stamp.value != 0) {
+    if (hour.stamp.value != 0) {
         registers->ttl = (struct ttl){hour.stamp, hour.at, cutoff_of_values(object, hour)};
-    } else if (!object->is_split && object_latest(object) != NULL) {
+    } else if (object_latest(object) != NULL) {
         /* A DEL or SET has ended the TTL, which a replica that missed it still has. */
         registers->ttl = (struct ttl){.stamp = object_latest(object)->time};
     }
@@ -116,7 +114,7 @@ static bool is_actor_of_element_counter(const struct object *object, struct dot_
 
 /* The actors of counters are left out. There can be thousands, and none of them has written a version. */
 static struct dot_set context_of_tree_values(const struct object *object, struct arena *arena) {
-    struct dot_set all = object->is_split ? (struct dot_set){0} : dot_set_of_context(&object->context, arena);
+    struct dot_set all = dot_set_of_context(&object->context, arena);
     struct dot_run *runs = ARENA_ARRAY(arena, struct dot_run, all.count);
     uint32_t count = 0;
     for (uint32_t i = 0; i < all.count; i++) {

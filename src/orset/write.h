@@ -23,7 +23,6 @@ struct orset_write {
     uint32_t touched_count;
     struct orset_state before;
     uint64_t repeats;     /* dots that left a member or a score as it was, or reclaimed an expired field */
-    bool keeps_ttl;       /* the caller sets it if the key exists even while its part is empty */
     bool repeats_persist; /* it has removed a TTL that was not there */
 };
 

@@ -61,7 +61,7 @@ static bool is_surely_empty(const struct orset *set) {
 
 void write_ttl_after_removing(struct orset_write *write) {
     const struct registers *registers = &write->set->header.state.registers;
-    if (!is_surely_empty(write->set) || write->keeps_ttl) {
+    if (!is_surely_empty(write->set)) {
         return;
     }
     const struct ttl_status status = registers_ttl(registers);
@@ -78,7 +78,7 @@ void write_ttl_before_adding(struct orset_write *write) {
     /* Concurrent removals can empty a collection although neither of them did so alone. */
     const bool is_new = status.is_deleted ? orset_live_count(set) == 0 : has_ttl && is_surely_empty(set);
     const bool follows_expiry = set->hidden_before.ms != 0 && orset_live_count(set) == 0;
-    if (is_new && !write->has_removed && !write->keeps_ttl) {
+    if (is_new && !write->has_removed) {
         replace_ttl(write, TTL_RECREATED, (struct wall_time){0});
     } else if ((has_ttl || follows_expiry) && orset_uses_claims(set)) {
         const struct ttl_deadline none = {{.stamp = write->time}, status.deleted};

@@ -25,6 +25,15 @@ bool key_is_internal(struct view stored) {
            memcmp(stored.data, internal_key_mark().data, DATABASE_MARK_BYTES) == 0;
 }
 
+struct view retired_key_mark(void) {
+    static const uint8_t mark[RETIRED_MARK_BYTES] = {0xfc, 0x91, 0x3e, 0xd7, 0x08, 0xb5, 0x62};
+    return view_of(mark, sizeof(mark));
+}
+
+bool key_has_retired_mark(struct view stored) {
+    return view_starts_with(stored, retired_key_mark());
+}
+
 struct view database_strip(struct view stored) {
     size_t mark_bytes = database_of_key(stored) == 0 ? 0 : DATABASE_MARK_BYTES;
     return view_slice(stored, mark_bytes, stored.size - mark_bytes);

@@ -12,14 +12,17 @@
  * database.
  *
  * One more mark begins the *internal keys*, which belong to no database. They hold the tables of the DynamoDB API. No
- * Redis client can name, list, count or flush them. */
+ * Redis client can name, list, count or flush them.
+ *
+ * The *retired mark* begins records that only old data folders and backups have (migration/page.h). No client can use
+ * it either, because a restore would take the key for such a record. */
 #ifndef GRAMME_RING_DATABASE_H
 #define GRAMME_RING_DATABASE_H
 
 #include "base/arena.h"
 #include "base/view.h"
 
-enum { DATABASE_COUNT = 16, DATABASE_MARK_BYTES = 8 };
+enum { DATABASE_COUNT = 16, DATABASE_MARK_BYTES = 8, RETIRED_MARK_BYTES = 7 };
 /* The last byte of the internal mark. A listing takes it in place of a database. */
 enum { DATABASE_INTERNAL = 0xff };
 
@@ -32,9 +35,11 @@ uint8_t database_of_key(struct view stored);
 bool key_is_internal(struct view stored);
 /* It is also the prefix of the keyspace of all internal keys. */
 struct view internal_key_mark(void);
+struct view retired_key_mark(void);
+bool key_has_retired_mark(struct view stored);
 /* Whether a client of database 0 may not use the name. */
 static inline bool key_has_mark(struct view name) {
-    return name.size >= DATABASE_MARK_BYTES && (database_of_key(name) != 0 || key_is_internal(name));
+    return database_of_key(name) != 0 || key_is_internal(name) || key_has_retired_mark(name);
 }
 /* What its client calls it: the stored name without the mark. */
 struct view database_strip(struct view stored);

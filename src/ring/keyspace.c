@@ -3,7 +3,6 @@
 #include "base/codec.h"
 #include "base/ensure.h"
 #include "ring/database.h"
-#include "ring/page.h"
 #include "ring/regional_key.h"
 
 const char *const consistency_names[] = {"eventual", "linearizable", NULL};
@@ -55,7 +54,7 @@ const struct keyspace *keyspace_of_name(const struct keyspace_table *table, stru
 }
 
 const struct keyspace *keyspace_of_key(const struct keyspace_table *table, struct view key) {
-    return keyspace_of_name(table, table->count == 1 ? key : database_strip(page_owner(key)));
+    return keyspace_of_name(table, table->count == 1 ? key : database_strip(key));
 }
 
 bool keyspace_switches_key(const struct keyspace *keyspace, struct view key) {

@@ -3,7 +3,6 @@
 #include "base/ensure.h"
 #include "base/hash.h"
 #include "base/limits.h"
-#include "ring/page.h"
 
 static struct view hashed_part(struct view key) {
     const uint8_t *open = key.size == 0 ? NULL : memchr(key.data, '{', key.size);
@@ -19,7 +18,7 @@ static struct view hashed_part(struct view key) {
 }
 
 struct slot slot_of_key(struct view key) {
-    return (struct slot){(uint16_t)(crc16_xmodem(hashed_part(page_owner(key))) % SLOT_COUNT)};
+    return (struct slot){(uint16_t)(crc16_xmodem(hashed_part(key)) % SLOT_COUNT)};
 }
 
 static uint32_t slots_per_partition(uint32_t partition_count) {

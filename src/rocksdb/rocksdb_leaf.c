@@ -267,6 +267,10 @@ bool rocksdb_leaf_mark_format(struct rocksdb_leaf *leaf, char ret_text[ROCKSDB_L
     return succeeded(leaf, error, ret_text);
 }
 
+bool rocksdb_leaf_is_marked(const struct rocksdb_leaf *leaf) {
+    return leaf->families[FORMAT_FAMILY] != NULL;
+}
+
 /* Checking every table against its spare takes a while, so a start does that only after a sign of damage. */
 static char *open_with_spares(struct rocksdb_leaf *leaf) {
     if (leaf->options.is_read_only) {

@@ -118,6 +118,7 @@ bool rocksdb_leaf_is_full(const struct rocksdb_leaf *leaf);
 /* Durably marks the database as having DATA_FORMAT_LATEST, so that older programs refuse to open it. Call it before
  * storing anything that they could misread, and before other threads use the leaf. */
 bool rocksdb_leaf_mark_format(struct rocksdb_leaf *leaf, char ret_text[ROCKSDB_LEAF_TEXT_BYTES]);
+bool rocksdb_leaf_is_marked(const struct rocksdb_leaf *leaf);
 bool rocksdb_leaf_has_failed(const struct rocksdb_leaf *leaf);
 /* The leaf is to be closed: writes that wait for room fail. */
 void rocksdb_leaf_give_up(struct rocksdb_leaf *leaf);

@@ -46,7 +46,6 @@ uint64_t node_leaf_sync_delay_ns(const struct node_leaf *leaf);
 enum { NODE_LEAF_TEXT_SIZE = 512 };
 /* NULL with `storage memory`. */
 struct rocksdb_leaf *node_leaf_engine(struct node_leaf *leaf);
-/* The format of the store on disk (store/leaf.h). From any thread. */
 /* See rocksdb_leaf_mark_format(). */
 bool node_leaf_mark_format(struct node_leaf *leaf, char ret_text[NODE_LEAF_TEXT_SIZE]);
 

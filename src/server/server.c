@@ -21,6 +21,7 @@
 #include "server/monitor/monitor.h"
 #include "server/monitor/watch.h"
 #include "server/node_leaf.h"
+#include "server/old_data.h"
 #include "server/password_thread.h"
 #include "server/secrecy.h"
 #include "server/service_manager.h"
@@ -60,6 +61,10 @@ enum {
 #define EMPTY_FOLDER_ADVICE                                                                                            \
     "move the data folder aside and start the node again; it starts empty, learns the members from its seeds and "     \
     "copies its data from the other replicas"
+
+#define OLD_DATA_ADVICE                                                                                                \
+    "why=\"this folder has collections of release 0.2.0 that are not migrated yet\" do=\"stop all nodes, run "         \
+    "'gramme migrate FOLDER...' with the data folders of all members, and start the nodes again\""
 
 struct stage {
     struct config *config;
@@ -181,7 +186,7 @@ static bool folder_is_missing(const struct config *config) {
 
 /* Replaying the journal or reading the metadata can meet a damaged table, which reopening the leaf repairs. The node's
  * leaf is NULL afterwards if it cannot be opened. */
-static enum leaf_status open_store(struct stage *stage, struct store_opening *opening) {
+static enum leaf_status open_store(struct stage *stage, struct store_opening *opening, bool *ret_needs_migration) {
     enum { ATTEMPTS_MAX = 8 };
     struct node *node = &stage->node;
     for (int attempt = 1;; attempt++) {
@@ -190,7 +195,11 @@ static enum leaf_status open_store(struct stage *stage, struct store_opening *op
             return LEAF_FAILED;
         }
         opening->was_repaired = opening->was_repaired || node_leaf_was_repaired(node->leaf);
-        enum leaf_status status = store_open_metadata(node_leaf_port(node->leaf, 0), opening, &stage->birth);
+        struct leaf_port *port = node_leaf_port(node->leaf, 0);
+        enum leaf_status status = old_data_needs_migration(node_leaf_engine(node->leaf), port, ret_needs_migration);
+        if (status == LEAF_DONE && !*ret_needs_migration) {
+            status = store_open_metadata(port, opening, &stage->birth);
+        }
         if (status == LEAF_DONE || !node_leaf_is_damaged(node->leaf) || attempt == ATTEMPTS_MAX) {
             return status;
         }
@@ -225,14 +234,18 @@ static int open_leaf(struct stage *stage) {
         .accepts_older_data = config->accepts_older_data,
         .configured_keyspaces = &config->keyspaces,
     };
-    enum leaf_status status = open_store(stage, &opening);
+    bool needs_migration = false;
+    enum leaf_status status = open_store(stage, &opening, &needs_migration);
     if (node->leaf == NULL) {
         return EXIT_CODE_FAILURE;
     }
     int code = 0;
-    if (status == LEAF_FAILED) {
+    if (status != LEAF_DONE) {
         log_event(CONFIG_LOG_ERROR, "data-unreadable", "data=\"%s\"", config->data);
         code = EXIT_CODE_FAILURE;
+    } else if (needs_migration) {
+        log_event(CONFIG_LOG_ERROR, "data-needs-migration", "data=\"%s\" " OLD_DATA_ADVICE, config->data);
+        code = EXIT_CODE_CONFIGURATION;
     } else if (stage->birth.is_foreign) {
         log_event(CONFIG_LOG_ERROR, "foreign-data",
                   "data=\"%s\" why=\"this folder belongs to another node or another cluster%s\"", config->data,

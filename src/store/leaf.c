@@ -181,3 +181,27 @@ bool leaf_run_visit(void *self, struct view key, struct view value) {
     }
     return true;
 }
+
+static struct leaf_completion wait_for_completion(struct leaf_port *port) {
+    struct leaf_completion completion;
+    const bool has_completed = port->operations->wait(port) && port->operations->take(port, &completion);
+    return has_completed ? completion : (struct leaf_completion){.status = LEAF_FAILED};
+}
+
+enum leaf_status leaf_get_and_wait(struct leaf_port *port, enum leaf_family family, struct view key,
+                                   struct view *ret_value) {
+    const enum leaf_status status = port->operations->get(port, family, key, 0, ret_value);
+    if (status != LEAF_PENDING) {
+        return status;
+    }
+    const struct leaf_completion completion = wait_for_completion(port);
+    *ret_value = completion.value;
+    return completion.status;
+}
+
+enum leaf_status leaf_submit_and_wait(struct leaf_port *port, struct leaf_batch *batch, enum durability durability) {
+    enum leaf_status status = port->operations->submit(port, batch, durability, 0);
+    status = status == LEAF_PENDING ? wait_for_completion(port).status : status;
+    leaf_batch_clear(batch);
+    return status;
+}

@@ -175,4 +175,10 @@ struct leaf_port {
     bool takes_patches;
 };
 
+/* For a start, a clean stop and offline tools: nothing else may be under way on the port. Neither answers PENDING. */
+enum leaf_status leaf_get_and_wait(struct leaf_port *port, enum leaf_family family, struct view key,
+                                   struct view *ret_value);
+/* Empties the batch. */
+enum leaf_status leaf_submit_and_wait(struct leaf_port *port, struct leaf_batch *batch, enum durability durability);
+
 #endif

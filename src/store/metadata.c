@@ -41,14 +41,14 @@ void metadata_widen_doubt(struct view stored, const struct doubt *loss, struct b
     buffer_release(&record);
 }
 
-static void put_sealed(struct leaf_batch *batch, struct view key, struct view record) {
+void metadata_put(struct leaf_batch *batch, struct view key, struct view record) {
     seal_write(leaf_batch_put_room(batch, LEAF_METADATA, key, SEAL_BYTES + record.size), record, place_of(key));
 }
 
 static void put_for_shards(struct leaf_batch *batch, const char name[6], uint32_t shard_count, struct view record) {
     uint8_t key[METADATA_SHARD_KEY_BYTES];
     for (uint32_t shard = 0; shard < shard_count; shard++) {
-        put_sealed(batch, metadata_shard_key(key, name, shard), record);
+        metadata_put(batch, metadata_shard_key(key, name, shard), record);
     }
 }
 
@@ -89,6 +89,16 @@ struct survey {
 static void count_shard(uint32_t *count, struct view key) {
     uint32_t shard_index = (uint32_t)key.data[5] << 8 | key.data[6];
     *count = shard_index + 1 > *count ? shard_index + 1 : *count;
+}
+
+static void survey_identity(struct survey *survey, struct view record) {
+    struct store_birth *birth = &survey->birth;
+    survey->has_identity = true;
+    birth->is_foreign = !view_equal(record, survey->identity);
+    if (record.size == IDENTITY_BYTES) {
+        memcpy(birth->node.bytes, record.data + 1, sizeof(birth->node.bytes));
+        memcpy(birth->cluster.bytes, record.data + 1 + sizeof(birth->node.bytes), sizeof(birth->cluster.bytes));
+    }
 }
 
 /* The latest that any shard remembered. */
@@ -158,8 +168,7 @@ static bool survey_visit(void *self, struct view key, struct view value) {
         return false;
     }
     if (view_equal(key, VIEW("identity"))) {
-        survey->has_identity = true;
-        survey->birth.is_foreign = !view_equal(record, survey->identity);
+        survey_identity(survey, record);
     } else if (view_equal(key, VIEW("clean"))) {
         survey->birth.was_clean = true;
     } else if (key.size == METADATA_SHARD_KEY_BYTES && view_starts_with(key, VIEW("doubt"))) {
@@ -247,18 +256,6 @@ static bool look_at_metadata(struct leaf_port *port, struct survey *survey) {
     return status == LEAF_DONE && !survey->is_damaged;
 }
 
-/* Start-up and clean stop only: nothing else may be under way on the port. Empties the batch. */
-static enum leaf_status submit_and_wait(struct leaf_port *port, struct leaf_batch *batch, enum durability durability) {
-    enum leaf_status status = port->operations->submit(port, batch, durability, 0);
-    if (status == LEAF_PENDING) {
-        struct leaf_completion completion;
-        bool completed = port->operations->wait(port) && port->operations->take(port, &completion);
-        status = completed ? completion.status : LEAF_FAILED;
-    }
-    leaf_batch_clear(batch);
-    return status;
-}
-
 static void set_doubt(struct store_birth *birth, const struct doubt *doubt) {
     birth->doubts_all = doubt->is_total;
     birth->doubts_unsynced = doubt->has_unsynced;
@@ -336,7 +333,7 @@ static void put_keyspaces(struct survey *survey, const struct store_opening *ope
     find_unsynced_keys(survey, configured);
     write_u64(&record, opening->run);
     keyspace_table_encode(&record, &survey->birth.unsynced.table);
-    put_sealed(&survey->changes, VIEW("unsynced"), buffer_view(&record));
+    metadata_put(&survey->changes, VIEW("unsynced"), buffer_view(&record));
     buffer_clear(&record);
     keyspace_table_encode(&record, survey->birth.keyspaces.version > 0 ? &survey->birth.keyspaces : configured);
     put_for_shards(&survey->changes, "keysp", opening->shard_count, buffer_view(&record));
@@ -351,7 +348,7 @@ static void put_lineage(struct survey *survey, const struct store_opening *openi
     }
     lineage_begin(&survey->birth.lineage, opening->run, survey->birth.clock_floor);
     lineage_encode(&record, &survey->birth.lineage);
-    put_sealed(&survey->changes, VIEW("runs"), buffer_view(&record));
+    metadata_put(&survey->changes, VIEW("runs"), buffer_view(&record));
     buffer_release(&record);
 }
 
@@ -380,7 +377,7 @@ static bool redo_visit(void *self, struct view leaf_key, struct view sealed) {
     } else {
         leaf_batch_delete(&survey->changes, LEAF_HINTS, leaf_key);
         uint8_t quiet_key[METADATA_SHARD_KEY_BYTES];
-        put_sealed(&survey->changes, metadata_shard_key(quiet_key, "quiet", 0), VIEW(""));
+        metadata_put(&survey->changes, metadata_shard_key(quiet_key, "quiet", 0), VIEW(""));
         write_sized(&survey->birth.incidents, VIEW(""));
     }
     return true;
@@ -403,7 +400,7 @@ static enum leaf_status make_birth(struct leaf_port *port, struct survey *survey
         return LEAF_DONE;
     }
     if (survey->birth.is_new) {
-        put_sealed(changes, VIEW("identity"), survey->identity);
+        metadata_put(changes, VIEW("identity"), survey->identity);
         const uint64_t undecided = htole64(CLUSTER_VERSION_UNDECIDED);
         put_for_shards(changes, "proto", 1, view_of(&undecided, sizeof(undecided)));
         survey->birth.cluster_version = CLUSTER_VERSION_UNDECIDED;
@@ -421,7 +418,7 @@ static enum leaf_status make_birth(struct leaf_port *port, struct survey *survey
     if (survey->birth.was_clean) {
         leaf_batch_delete(changes, LEAF_METADATA, VIEW("clean"));
     }
-    return changes->count == 0 ? LEAF_DONE : submit_and_wait(port, changes, DURABILITY_SYNC);
+    return changes->count == 0 ? LEAF_DONE : leaf_submit_and_wait(port, changes, DURABILITY_SYNC);
 }
 
 static bool hint_visit(void *self, struct view key, struct view value) {
@@ -441,7 +438,7 @@ static enum leaf_status drop_hints(struct leaf_port *port) {
         status = scan_all(port, LEAF_HINTS, hint_visit, &batch);
         is_any = batch.count > 0;
         if (status == LEAF_DONE && is_any) {
-            status = submit_and_wait(port, &batch, DURABILITY_SYNC);
+            status = leaf_submit_and_wait(port, &batch, DURABILITY_SYNC);
         }
     }
     leaf_batch_release(&batch);
@@ -516,8 +513,8 @@ enum leaf_status store_mark_clean_stop(struct leaf_port *port, uint64_t stop) {
     struct leaf_batch batch = {0};
     uint64_t number = htole64(stop);
     ENSURE(stop != 0);
-    put_sealed(&batch, VIEW("clean"), view_of(&number, sizeof(number)));
-    enum leaf_status status = submit_and_wait(port, &batch, DURABILITY_SYNC);
+    metadata_put(&batch, VIEW("clean"), view_of(&number, sizeof(number)));
+    enum leaf_status status = leaf_submit_and_wait(port, &batch, DURABILITY_SYNC);
     leaf_batch_release(&batch);
     return status;
 }

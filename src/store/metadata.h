@@ -20,6 +20,7 @@
  *      "tree" | partition  a Merkle tree that release 0.2.0 saved; a start deletes it
  *      "identity"          whose data this is: format, node, cluster
  *      "collections"       unused; releases 0.4.0 to 0.6.0 wrote it into a new store
+ *      "migrating"         present while `gramme migrate` has not finished (server/old_data.h)
  *      "membership"        the membership log, as the node's first shard knows it, and more (members/roster.h)
  *      "promise"           what the node promised as an acceptor (members/consensus.h)
  *      "exclusion"         the members that the last forced removal was about (admin/forced_removal.h)
@@ -57,8 +58,11 @@ static inline struct view metadata_membership_key(enum storage_membership which)
 /* Appends the new value of METADATA_DOUBT_KEY. `stored` is its present value, and is empty if it has none. */
 void metadata_widen_doubt(struct view stored, const struct doubt *loss, struct buffer *sealed);
 
+struct leaf_batch;
 struct leaf_port;
 struct store_birth;
+
+void metadata_put(struct leaf_batch *batch, struct view key, struct view record);
 
 /* Reads the metadata of a copy of a store, such as a backup, and changes nothing. The doubts are those that the store
  * had when it was copied, and `keyspaces.count` is 0 if it recorded none. Returns false if the metadata is damaged or

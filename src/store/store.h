@@ -80,6 +80,8 @@ void store_statistics(const struct store *store, struct store_statistics *ret_st
 /* Node-wide metadata, blocking, at start and clean stop: the clock bound to begin above, the clean-stop mark (present
  * only after a clean stop; start removes it before it returns), the format. */
 struct store_birth {
+    struct node_id node;               /* whose store it is, unless it is new */
+    struct cluster_id cluster;         /* likewise */
     struct hybrid_time clock_floor;    /* greatest bound that any shard remembered */
     struct keyspace_table keyspaces;   /* the latest that any shard remembered; version 0: none */
     struct floors flush_floor;         /* the greatest of each that any shard remembered (members/flush.h) */

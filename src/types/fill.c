@@ -2,7 +2,6 @@
 
 #include "base/codec.h"
 #include "types/commands.h"
-#include "types/hash_expiry.h"
 #include "types/element_cost.h"
 
 enum { FILL_KIND = 2, FILL_EXPIRY = 3, FILL_ABSENCE = 4, FILL_FIRST = 5 /* arguments */ };
@@ -65,7 +64,7 @@ static bool has_scores(const struct type_call *call) {
 
 static void fill_fields_with_ttls(struct type_call *call) {
     struct collection *hash = type_replace(call, VALUE_FIELD);
-    for (size_t i = FILL_FIRST; i < call->count && hash_require_field_ttls(call); i += 3) {
+    for (size_t i = FILL_FIRST; i < call->count && !call->has_failed; i += 3) {
         struct wall_time expires_at;
         if (!view_to_uint64(call->arguments[i + 2], &expires_at.ms) || expires_at.ms > FIELD_EXPIRY_MS_MAX) {
             type_syntax_error(call);

@@ -1,17 +1,9 @@
-#include "types/hash_expiry.h"
-
+/* The commands on the TTLs of a hash's fields. orset/cell.h explains how those TTLs merge. */
 #include "types/commands.h"
 #include "types/field_arguments.h"
 
 /* The values are replies. */
 enum field_outcome { NO_SUCH_FIELD = -2, NO_TTL = -1, CONDITION_FAILED = 0, TTL_CHANGED = 1, FIELD_REMOVED = 2 };
-
-bool hash_require_field_ttls(struct type_call *call) {
-    if (call->has_old_counters) {
-        type_error(call, VIEW(FIELD_TTLS_NEED_UPGRADE));
-    }
-    return !call->has_failed;
-}
 
 static bool has(const struct field_arguments *arguments, uint32_t options) {
     return (arguments->options & options) != 0;
@@ -77,8 +69,7 @@ static void change_ttls(struct type_call *call, const struct field_arguments *ar
 
 static void type_hexpire(struct type_call *call) {
     struct field_arguments arguments;
-    if (type_open(call, VALUE_FIELD) != NULL && field_arguments_read_hexpire(call, time_form_of(call), &arguments) &&
-        hash_require_field_ttls(call)) {
+    if (type_open(call, VALUE_FIELD) != NULL && field_arguments_read_hexpire(call, time_form_of(call), &arguments)) {
         change_ttls(call, &arguments);
     }
 }
@@ -127,8 +118,7 @@ static const struct item *reply_with_field(struct type_call *call, struct view n
 
 static void type_hgetex(struct type_call *call) {
     struct field_arguments arguments;
-    if (type_open(call, VALUE_FIELD) == NULL || !field_arguments_read_hgetex(call, &arguments) ||
-        !hash_require_field_ttls(call)) {
+    if (type_open(call, VALUE_FIELD) == NULL || !field_arguments_read_hgetex(call, &arguments)) {
         return;
     }
     resp_write_array(call->reply, arguments.count);
@@ -142,8 +132,7 @@ static void type_hgetex(struct type_call *call) {
 
 static void type_hgetdel(struct type_call *call) {
     struct field_arguments arguments;
-    if (type_open(call, VALUE_FIELD) == NULL || !field_arguments_read(call, &arguments) ||
-        !hash_require_field_ttls(call)) {
+    if (type_open(call, VALUE_FIELD) == NULL || !field_arguments_read(call, &arguments)) {
         return;
     }
     resp_write_array(call->reply, arguments.count);
@@ -171,7 +160,7 @@ static bool may_set(const struct collection *hash, const struct field_arguments 
 static void type_hsetex(struct type_call *call) {
     struct field_arguments arguments;
     struct collection *hash = field_arguments_read_hsetex(call, &arguments) ? type_open(call, VALUE_FIELD) : NULL;
-    if (hash == NULL || !hash_require_field_ttls(call)) {
+    if (hash == NULL) {
         return;
     }
     const bool sets = may_set(hash, &arguments);

@@ -2,7 +2,7 @@
  * it is the same wherever two sides merge what they pushed, and no push moves another item.
  *
  *      pushed      number, 8 bytes whose order is the number's; then 8 bytes by chance
- *                  release 0.2.0 could put a mark between the two (ring/page.h)
+ *                  release 0.2.0 could put a mark between the two (migration/page.h)
  *      inserted    the fewest bytes that lie between those of both neighbours; then 8 bytes by chance
  *
  * The bytes by chance keep apart what two sides put in one place at the same time. The last of them is never 0: two

@@ -1,7 +1,6 @@
 /* The element source for a collection that is stored in one object. Opening it decodes every element into an array in
  * dot order, which is its storage order. The array is sorted by name or score at most once, when a command needs it. */
 #include "base/hash.h"
-#include "ring/page.h"
 #include "types/collection.h"
 
 struct object_source {
@@ -89,9 +88,6 @@ static void decode_elements(struct object_source *self, struct wall_time now) {
             continue;
         }
         struct view name = element_name(value);
-        if (object->is_split && view_equal(name, page_presence())) {
-            continue;
-        }
         uint32_t place = name_index_add(&self->index, name);
         struct item *item = &self->items[place];
         if (place == self->source.count) {

@@ -51,7 +51,6 @@ struct type_call {
     /* A command that reads more elements of `stored`, or very large ones, stops with `is_long`; 0: no limit. */
     uint32_t short_reads_max;
     int protocol;
-    bool has_old_counters; /* some increments have not moved into the collection part yet */
     /* The positions of list items that are leased to other clients. The command does not see those items. */
     const struct view *reserved;
     size_t reserved_count;

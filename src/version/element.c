@@ -94,37 +94,10 @@ struct replacement {
 
 static bool is_replaced(const struct value *value, const void *argument) {
     const struct replacement *write = argument;
-    return write->replaces_all || (!value_is_element_counter(value) && is_left_over(value, write->ttl, write->now));
+    return write->replaces_all || is_left_over(value, write->ttl, write->now);
 }
 
 struct object elements_replace_values(const struct object *object, bool replaces_all, struct wall_time now,
                                       struct arena *arena) {
     return object_without(object, is_replaced, &(struct replacement){replaces_all, object_hour(object), now}, arena);
-}
-
-struct object elements_remove_counters(const struct object *object, const struct element_write *write,
-                                       struct arena *arena) {
-    struct name_index replaced = name_index_new(write->count, object->context.greatest.value, arena);
-    struct value *kept = ARENA_ARRAY(arena, struct value, object->value_count);
-    struct value *gone = ARENA_ARRAY(arena, struct value, object->value_count);
-    struct object left = *object;
-    uint32_t gone_count = 0;
-    for (uint32_t i = 0; i < write->count; i++) {
-        if (write->changes[i].verb == ELEMENT_SET || write->changes[i].verb == ELEMENT_REMOVE) {
-            (void)name_index_add(&replaced, write->changes[i].name);
-        }
-    }
-    left.values = kept;
-    left.value_count = 0;
-    for (size_t index = 0; index < object->value_count; index++) {
-        const struct value *value = &object->values[index];
-        if (value_is_element_counter(value) &&
-            (value_kind(value) != write->kind || name_index_find(&replaced, element_name(value)) < replaced.count)) {
-            gone[gone_count++] = *value;
-        } else {
-            kept[left.value_count++] = *value;
-        }
-    }
-    left.context = counter_reset(&object->context, gone, gone_count, arena);
-    return left;
 }

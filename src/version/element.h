@@ -3,7 +3,7 @@
  * In that format each element is a value of the key's object, with a dot of its own. Nodes read and merge such values,
  * but write elements only to a collection part (orset/part.h). Of an element's concurrent values the latest is shown.
  * Increments are counters as in counter.h, each with an actor that adds only to the whole numbers or only to the
- * fractions of one element. They stay values until they are converted (upgrade/conversion.h).
+ * fractions of one element. Only a migration or a restore reads them (migration/counters.h).
  *
  *      bytes of an element     varint size of the name, name, contents
  *      bytes of a counter      u64 sum, u8 which part of the numbers it sums (base/fixed.h), name
@@ -66,12 +66,8 @@ struct element_write {
 
 /* The object without the values that a write to its collection part replaces. A tombstone or an expired value stays
  * for ELEMENT_PATIENCE_MS unless the write replaces all, because its writer may still need it for a second round
- * (coordinator/second_round.h). Counters of elements are left to elements_remove_counters(). */
+ * (coordinator/second_round.h). */
 struct object elements_replace_values(const struct object *object, bool replaces_all, struct wall_time now,
                                       struct arena *arena);
-
-/* The object without the counters of the elements that a write to its collection part sets or removes. */
-struct object elements_remove_counters(const struct object *object, const struct element_write *write,
-                                       struct arena *arena);
 
 #endif

@@ -7,7 +7,6 @@
 
 #include "base/codec.h"
 #include "ring/database.h"
-#include "ring/page.h"
 #include "version/clock.h"
 
 struct floors {
@@ -18,7 +17,7 @@ struct floors {
 enum { DATABASES_ALL = (1 << DATABASE_COUNT) - 1 };
 
 static inline struct hybrid_time floors_of_key(const struct floors *floors, struct view key) {
-    return key_is_internal(key) ? (struct hybrid_time){0} : floors->of[database_of_key(page_owner(key))];
+    return key_is_internal(key) ? (struct hybrid_time){0} : floors->of[database_of_key(key)];
 }
 
 /* What holds for every database: all that a node knows which has one floor for everything. */

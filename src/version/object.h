@@ -61,7 +61,7 @@ enum part_flag {
     PART_OUTLIVES_TTL = 1 << 0,     /* some elements may have been written after `expires_at` */
     PART_IS_UNTIDY = 1 << 1,        /* it has background work (orset/upkeep.h) */
     PART_MAY_FORGET = 1 << 2,       /* it has several writers, or dots that are not settled */
-    PART_HAS_PAGES = 1 << 3,        /* it has taken over all elements of the object's pages (orset/page_walk.h) */
+    PART_UNUSED_FLAG = 1 << 3,      /* stored parts may have it */
     PART_HAS_FIELD_TTLS = 1 << 4,   /* `field_expiries` is set */
     PART_ENDS_WITH_FIELDS = 1 << 5, /* it is a hash, and each of its fields has a TTL */
     PART_HAS_TTL_CLAIMS = 1 << 6,   /* orset/ttl_claims.h */
@@ -130,7 +130,7 @@ struct object {
     const struct value *values; /* sorted by dot */
     uint32_t value_count;
     uint64_t mark;            /* the fence number it was stamped under; the least of everything merged into it */
-    bool is_split;            /* release 0.2.0 has written this collection's elements to pages below it (ring/page.h) */
+    bool is_split;            /* release 0.2.0 has written its elements to pages (migration/page.h) */
     struct hybrid_time floor; /* release 0.2.0 has deleted all elements up to this time, seen or not; 0: none */
     const struct collection_part *collection; /* or NULL */
     struct lifetime lifetime;
@@ -174,12 +174,11 @@ static inline enum value_type value_kind(const struct value *value) {
     return value->type;
 }
 
-/* The root of a paged collection from release 0.2.0, which no command can use until it is converted. */
-static inline bool object_awaits_pages(const struct object *object) {
-    return object->is_split && (object->collection == NULL || (object->collection->flags & PART_HAS_PAGES) == 0);
-}
-
 bool object_has_element_counters(const struct object *object);
+/* No node stores or serves such an object. Only a migration or a restore reads it (src/migration). */
+static inline bool object_needs_migration(const struct object *object) {
+    return object->is_split || object_has_element_counters(object);
+}
 
 /* Never written: no event at all. A deleted key has a context, and mostly a tombstone: no value at all is what removals
  * of the last two elements come to, each made where the other was not known. */

@@ -26,7 +26,6 @@ enum operation_kind {
     OPERATION_STORE,     /* replaces the key with the outcome of the recipe in `value`; never sent */
     OPERATION_PROGRAM,   /* `value` is a transaction (core/api.h) */
     OPERATION_LOCK,      /* locks and reads the key for a transaction (coordinator/locks.h) */
-    OPERATION_CONVERT,   /* moves the counters of elements into the collection part (upgrade/conversion.h) */
     OPERATION_UPKEEP,    /* one step of the writes that a collection part owes (orset/write.h) */
     OPERATION_INSTALL,   /* within a transaction: `value` installs a transfer's tree (wire/transfer_message.h) */
     OPERATION_EXPIRE,    /* sets the expiry time */

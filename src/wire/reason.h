@@ -10,7 +10,6 @@ enum reason {
     REASON_LIMIT = 1,           /* one of Gramme's own limits (limit_errors.h) */
     REASON_DECODE_LIMIT = 2,    /* the limit on the memory for the elements that one command reads */
     REASON_NEEDS_STEPS = 3,     /* the command must run again with `in_steps` */
-    REASON_BEING_CONVERTED = 5, /* see routing/old_formats.h */
     REASON_DISK_FULL = 6,       /* the node has not admitted the write, and another replica may */
     REASON_MEMORY_FULL = 7,     /* likewise, because of its memory-limit */
     REASON_STALE_REDO = 8,      /* the epoch of the redo record has passed */

@@ -37,6 +37,7 @@ DEPENDS = {
     "ring": ["base"],
     "version": ["ring"],
     "orset": ["version", "tree"],
+    "migration": ["orset"],
     "wire": ["version"],
     "script": ["wire"],
     "types": ["wire", "orset", "rdb"],
@@ -60,9 +61,8 @@ DEPENDS = {
     "transactions": ["queries"],
     "eviction": ["routing"],
     "expiry": ["routing"],
-    "upgrade": ["routing", "repair"],
     "tracking": ["coordinator"],
-    "core": ["transactions", "eviction", "expiry", "upgrade", "tracking", "admin"],
+    "core": ["transactions", "eviction", "expiry", "repair", "tracking", "admin"],
     "store": ["shared"],
     "items": ["base"],
     "tables": ["api", "types", "items"],
@@ -71,23 +71,22 @@ DEPENDS = {
     "node": ["front", "dynamodb", "core"],
     "rocksdb": ["store"],
     "tls": ["base"],
-    "server": ["node", "store", "rocksdb", "tls", "http"],
+    "server": ["node", "store", "rocksdb", "tls", "http", "migration"],
     "cli": ["server"],
     "sim": ["node", "store"],
 }
 API = "core/api.h"  # a layer of its own, whose functions the core defines
 # The folders of src/core.
 ROOMS = ["shared", "links", "replica", "members", "admin", "repair", "queues", "regions", "apply", "coordinator",
-         "consensus", "handover", "failover", "routing", "queries", "transactions", "eviction", "expiry", "upgrade",
-         "tracking"]
+         "consensus", "handover", "failover", "routing", "queries", "transactions", "eviction", "expiry", "tracking"]
 # The coordinator's other headers expose its requests. Only the folders that extend the write path may include them.
 COORDINATOR_PUBLIC = {f"coordinator/{name}.h" for name in ("coordinator", "bundle", "node_reads",
                                                            "region_choice", "write_scope", "large_reads")}
 COORDINATOR_FRIENDS = {"coordinator", "routing", "transactions", "eviction", "expiry"}
 COORDINATOR_CHECKER = "sim/checkers/invariants.c"  # only reads them
 CIRCLE_MOST = 6  # modules of one room that know each other, directly or by way of others
-PURE = ["base", "users", "http", "tree", "rdb", "ring", "version", "orset", "wire", "script", "types", "front", *ROOMS,
-        "api", "core", "store", "items", "tables", "global", "dynamodb", "node"]
+PURE = ["base", "users", "http", "tree", "rdb", "ring", "version", "orset", "migration", "wire", "script", "types",
+        "front", *ROOMS, "api", "core", "store", "items", "tables", "global", "dynamodb", "node"]
 
 PURE_HEADERS = {"endian.h", "inttypes.h", "limits.h", "stdalign.h", "stdbool.h", "stddef.h", "stdint.h", "string.h"}
 # What single layers or files may see beside those: memory, in the two layers that ask libc for it; the hash library; the

@@ -7,7 +7,6 @@
 #include "replica/hints/hint_record.h"
 #include "replica/label.h"
 #include "replica/sync/missed_writes.h"
-#include "ring/page.h"
 #include "shared/shard_state.h"
 #include "types/collection.h"
 #include "wire/entry_message.h"
@@ -527,22 +526,7 @@ void rig_key(struct rig *rig, const char *alias, const char *owners) {
     rig_key_of_shard(rig, alias, owners, 0);
 }
 
-/* "k/3f" */
-static struct view page_of_alias(struct rig *rig, const char *alias, size_t slash) {
-    char root[8];
-    char *end;
-    (void)snprintf(root, sizeof(root), "%.*s", (int)slash, alias);
-    uint32_t digits = (uint32_t)strlen(alias + slash + 1);
-    uint64_t hash = strtoull(alias + slash + 1, &end, 16) << (64 - 4 * digits);
-    assert_true(digits > 0 && *end == '\0');
-    return page_name(rig_key_name(rig, root), page_place_at(hash, digits), &rig->notation.arena);
-}
-
 struct view rig_key_name(struct rig *rig, const char *alias) {
-    size_t slash = strcspn(alias, "/");
-    if (alias[slash] == '/') {
-        return page_of_alias(rig, alias, slash);
-    }
     for (size_t i = 0; i < rig->key_count; i++) {
         if (strcmp(rig->keys[i].alias, alias) == 0) {
             return view_of_string(rig->keys[i].name);
@@ -586,16 +570,20 @@ static void encode_command(struct rig *rig, struct buffer *bytes, const char *te
     }
 }
 
-static void client_says(struct rig *rig, int number, const char *command) {
-    struct buffer bytes = {0};
-    encode_command(rig, &bytes, command);
+void client_sends_bytes(struct rig *rig, int number, struct view bytes) {
     step_begin(rig);
     if (rig->sessions[number] == NULL) {
         const struct client_ends ends = {"10.1.0.1:40000", "10.1.0.2:6379", 9};
         rig->sessions[number] = assembly_open(&rig->assembly, rig, &ends, rig->moment);
     }
-    assembly_input(&rig->assembly, rig->sessions[number], buffer_view(&bytes), rig->moment);
+    assembly_input(&rig->assembly, rig->sessions[number], bytes, rig->moment);
     step_end(rig);
+}
+
+static void client_says(struct rig *rig, int number, const char *command) {
+    struct buffer bytes = {0};
+    encode_command(rig, &bytes, command);
+    client_sends_bytes(rig, number, buffer_view(&bytes));
     buffer_release(&bytes);
 }
 

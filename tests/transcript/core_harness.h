@@ -13,8 +13,8 @@
  * Members are A, B, C ... in the order of their ids; the shard is A's unless told. Lines of one step come in the order
  * disk, links (in the order in which they were made), mail, clients. Pings and pongs are not written down. The notation
  * of objects is that of core_notation.h. The key "k" is owned by A, B, C in this order (but for nodes of several
- * shards: whoever owns a partition of the rig's shard); see also rig_key(). "k/3f" is a page of release 0.2.0
- * (ring/page.h). The records of tree nodes are not written down. Of the peers B has answered fastest so far, then C, D
+ * shards: whoever owns a partition of the rig's shard); see also rig_key().
+ * The records of tree nodes are not written down. Of the peers B has answered fastest so far, then C, D
  * and so on: B is asked first. */
 #ifndef GRAMME_CORE_HARNESS_H
 #define GRAMME_CORE_HARNESS_H
@@ -235,6 +235,8 @@ const char *last_reply(struct rig *rig, int client);
 
 /* One command as an inline line; words that are aliases of keys become keys, and x*100 becomes a hundred times x. */
 void client(struct rig *rig, const char *command, ...) __attribute__((format(printf, 2, 3)));
+/* For a request with binary arguments, which the caller has encoded. */
+void client_sends_bytes(struct rig *rig, int number, struct view bytes);
 void client_of(struct rig *rig, int number, const char *command, ...) __attribute__((format(printf, 3, 4)));
 /* The text of a context, as GRAMME.PUT k v CONTEXT takes it. */
 const char *token(struct rig *rig, const char *key, const char *context);

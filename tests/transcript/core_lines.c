@@ -16,7 +16,6 @@
 #include "wire/publish_message.h"
 
 #include "replica/label.h"
-#include "ring/page.h"
 #include "wire/resp_reader.h"
 #include "wire/stage_message.h"
 #include "wire/table_message.h"
@@ -41,16 +40,11 @@ static const char *alias_of(const struct rig *rig, struct view name) {
 }
 
 void line_of_key(struct rig *rig, struct view name) {
-    struct page_place place;
-    struct view root = page_root(name, &place);
-    const char *alias = alias_of(rig, root);
+    const char *alias = alias_of(rig, name);
     if (alias != NULL) {
         print_format(&rig->log, "%s", alias);
     } else {
-        print_bytes(&rig->log, root);
-    }
-    for (uint32_t digit = 0; digit < place.digits; digit++) {
-        print_format(&rig->log, digit == 0 ? "/%x" : "%x", (unsigned)(place.hash >> (60 - 4 * digit) & 0xf));
+        print_bytes(&rig->log, name);
     }
 }
 

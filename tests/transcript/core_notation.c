@@ -206,8 +206,6 @@ struct object notation_object(struct notation *notation, const char *text) {
     if (strcmp(text, "absent") == 0) {
         return object_empty();
     }
-    object.is_split = strncmp(text, "split ", 6) == 0;
-    text += object.is_split ? 6 : 0;
     while (*text != '\0') {
         if (strncmp(text, " over ", 6) == 0) {
             read_context_into(notation, &dots, text + 6);
@@ -455,7 +453,6 @@ void print_object(struct notation *notation, struct buffer *text, const struct o
         print_format(text, "absent");
         return;
     }
-    print_format(text, object->is_split ? "split " : "");
     ENSURE(object->value_count <= ENTRIES_MOST);
     for (uint32_t i = 0; i < object->value_count; i++) {
         const struct value *value = &object->values[i];

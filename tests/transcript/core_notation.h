@@ -15,7 +15,6 @@
  *     b1=x*70000                  seventy thousand times x
  *     b1={abc}                    a HyperLogLog that has seen the elements a, b and c, each a small letter
  *     b1=f:v                      an element: the field f of a hash
- *     split b1=f:v                the same of a hash whose other fields lie in pages
  *
  * A collection part (orset/part.h) can be printed but not parsed. The names of list items and entries are left out:
  *

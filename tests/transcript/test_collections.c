@@ -184,7 +184,7 @@ static void blocked_clients_get_one_item_each(void **state) {
     group_free(group);
 }
 
-/* Pages of release 0.2.0 may still be stored under such names (ring/page.h). */
+/* A restore would take such a key for a page of release 0.2.0 (migration/page.h). */
 static void clients_cannot_use_the_names_of_pages(void **state) {
     (void)state;
     struct rig *rig = rig_new((struct rig_options){0});

@@ -1,7 +1,7 @@
 # The tests/unit/<layer>/test_<module>.c are one program, <layer>_tests, linked to their layer and those below. Each is a
 # ctest <layer>/test_<module> with the labels "unit" and <layer>. Other C files in a layer's folder help all its tests.
 
-foreach(layer base users http tree rdb ring version orset wire types script front items tables global dynamodb core store api sim rocksdb tls server cli)
+foreach(layer base users http tree rdb ring version orset migration wire types script front items tables global dynamodb core store api sim rocksdb tls server cli)
     if(NOT TARGET gramme_${layer})
         continue()
     endif()
@@ -23,7 +23,7 @@ foreach(layer base users http tree rdb ring version orset wire types script fron
     test_program(${layer}_tests LIBRARIES gramme_${layer} SOURCES ${tests})
     target_sources(${layer}_tests PRIVATE ${helpers})
     target_include_directories(${layer}_tests PRIVATE ${folder})
-    if(layer MATCHES "^(version|orset|types|front)$")
+    if(layer MATCHES "^(version|orset|migration|types|front)$")
         target_link_libraries(${layer}_tests PRIVATE old_elements)
     endif()
     if(layer MATCHES "^(store|api|global|rocksdb)$")

@@ -46,7 +46,7 @@ static struct ring *ring_of(const struct store_birth *metadata) {
     return ring;
 }
 
-static struct ring *newest_ring(const struct backup_reader *reader) {
+struct ring *backup_newest_ring(const struct backup_reader *reader) {
     struct ring *newest = NULL;
     for (size_t i = 0; i < backup_reader_count(reader); i++) {
         struct ring *ring = ring_of(&backup_reader_folder(reader, i)->metadata);
@@ -284,7 +284,7 @@ struct backup_coverage *backup_coverage_new(const struct backup_reader *reader, 
                                             enum member_scope scope) {
     struct backup_coverage *coverage = heap_take_zeroed(sizeof(*coverage));
     coverage->report = report;
-    coverage->ring = newest_ring(reader);
+    coverage->ring = backup_newest_ring(reader);
     coverage->needs_all_regions = scope == MEMBERS_ALL || has_mark(reader, BACKUP_LINE_ALL_REGIONS);
     if (has_mark(reader, BACKUP_LINE_INCONSISTENT)) {
         (void)restore_report_add(report, FINDING_MISSING, "transactions",

@@ -16,6 +16,9 @@
 
 struct backup_coverage;
 
+/* NULL if no folder has a readable membership log. The caller frees it. */
+struct ring *backup_newest_ring(const struct backup_reader *reader);
+
 /* Adds the members and partitions that the backups lack to the report, which must outlive the coverage.
  * MEMBERS_ALL demands every region, even if the manifests do not. */
 struct backup_coverage *backup_coverage_new(const struct backup_reader *reader, struct restore_report *report,

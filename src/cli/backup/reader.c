@@ -3,16 +3,22 @@
 #include "base/arena.h"
 #include "base/heap.h"
 #include "cli/remote/reply.h"
+#include "migration/elements.h"
+#include "migration/page.h"
+#include "orset/merge.h"
+#include "orset/part.h"
 #include "replica/hints/hint_record.h"
 #include "replica/collections/tree_nodes.h"
 #include "rocksdb/cursor.h"
 #include "rocksdb/rocksdb_leaf.h"
 #include "rocksdb/small_file.h"
 #include "server/backup.h"
+#include "server/clock.h"
 #include "store/metadata.h"
 #include "store/object_buffer.h"
 #include "store/seal.h"
 #include "store/snapshot_page.h"
+#include "version/counter.h"
 
 #include <stdio.h>
 #include <sys/resource.h>
@@ -35,7 +41,7 @@ struct stream {
 
 struct backup {
     struct backup_folder folder;
-    struct rocksdb_leaf *leaf;
+    struct rocksdb_leaf *leaf; /* NULL if the port is borrowed */
     struct leaf_port *port;
     struct stream streams[2];
 };
@@ -46,6 +52,7 @@ struct backup_reader {
     size_t count;
     struct arena arena; /* of the key at hand */
     struct buffer key;
+    struct buffer place; /* of the latest lookup */
     struct backup_reading figures;
     struct restore_report *report;
     struct floors flushes; /* the latest that any backup knows */
@@ -81,6 +88,17 @@ static bool manifest_id(struct view manifest, const char *name, struct node_id *
     return node_id_from_text(word, ret_id);
 }
 
+static bool take_cluster(struct backup_reader *reader, struct cluster_id cluster, const char *folder, bool is_first,
+                         char ret_error[BACKUP_ERROR_SIZE]) {
+    if (!is_first && memcmp(&cluster, &reader->cluster, sizeof(cluster)) != 0) {
+        snprintf(ret_error, BACKUP_ERROR_SIZE, "%.500s comes from a different cluster than the folders before it",
+                 folder);
+        return false;
+    }
+    reader->cluster = cluster;
+    return true;
+}
+
 static bool check_manifest(struct backup_reader *reader, struct backup_folder *backup, bool is_first,
                            char ret_error[BACKUP_ERROR_SIZE]) {
     const char *folder = backup->path;
@@ -97,13 +115,7 @@ static bool check_manifest(struct backup_reader *reader, struct backup_folder *b
     memcpy(cluster.bytes, id.bytes, sizeof(id.bytes));
     (void)manifest_id(text, "node-id", &backup->node); /* without it, the folder counts for no member */
     backup->members = manifest_number(text, "members");
-    if (!is_first && memcmp(&cluster, &reader->cluster, sizeof(cluster)) != 0) {
-        snprintf(ret_error, BACKUP_ERROR_SIZE, "%.500s comes from a different cluster than the folders before it",
-                 folder);
-        return false;
-    }
-    reader->cluster = cluster;
-    return true;
+    return take_cluster(reader, cluster, folder, is_first, ret_error);
 }
 
 /* ---- streams ---- */
@@ -218,8 +230,8 @@ static bool backup_open(struct backup_reader *reader, struct backup *backup, cha
 static void backup_close(struct backup *backup) {
     buffer_release(&backup->folder.manifest);
     buffer_release(&backup->folder.users);
+    store_birth_release(&backup->folder.metadata);
     if (backup->leaf != NULL) {
-        store_birth_release(&backup->folder.metadata);
         stream_close(&backup->streams[0]);
         stream_close(&backup->streams[1]);
         rocksdb_leaf_close_port(backup->port);
@@ -227,11 +239,16 @@ static void backup_close(struct backup *backup) {
     }
 }
 
-struct backup_reader *backup_reader_open(const char *const *folders, size_t count, struct restore_report *report,
-                                         char ret_error[BACKUP_ERROR_SIZE]) {
+static struct backup_reader *new_reader(size_t count, struct restore_report *report) {
     struct backup_reader *reader = heap_take_zeroed(sizeof(*reader));
     reader->backups = heap_take_zeroed(count * sizeof(*reader->backups));
     reader->report = report;
+    return reader;
+}
+
+struct backup_reader *backup_reader_open(const char *const *folders, size_t count, struct restore_report *report,
+                                         char ret_error[BACKUP_ERROR_SIZE]) {
+    struct backup_reader *reader = new_reader(count, report);
     backup_allow_many_files();
     size_t readable = 0;
     bool is_good = true;
@@ -252,12 +269,33 @@ struct backup_reader *backup_reader_open(const char *const *folders, size_t coun
     return reader;
 }
 
+struct backup_reader *backup_reader_of_stores(const struct open_store *stores, size_t count,
+                                              struct restore_report *report, char ret_error[BACKUP_ERROR_SIZE]) {
+    struct backup_reader *reader = new_reader(count, report);
+    for (size_t i = 0; i < count; i++) {
+        struct backup *backup = &reader->backups[reader->count++];
+        const struct store_birth *metadata = &backup->folder.metadata;
+        *backup = (struct backup){.folder = {.path = stores[i].path, .is_readable = true}, .port = stores[i].port};
+        if (!store_read_metadata(backup->port, &backup->folder.metadata)) {
+            snprintf(ret_error, BACKUP_ERROR_SIZE, "%.500s has no readable metadata", stores[i].path);
+        } else if (take_cluster(reader, metadata->cluster, stores[i].path, i == 0, ret_error)) {
+            backup->folder.node = metadata->node;
+            (void)floors_raise(&reader->flushes, &metadata->flush_floor);
+            continue;
+        }
+        backup_reader_close(reader);
+        return NULL;
+    }
+    return reader;
+}
+
 void backup_reader_close(struct backup_reader *reader) {
     for (size_t i = 0; i < reader->count; i++) {
         backup_close(&reader->backups[i]);
     }
     arena_release(&reader->arena);
     buffer_release(&reader->key);
+    buffer_release(&reader->place);
     heap_give(reader->backups);
     heap_give(reader);
 }
@@ -285,6 +323,16 @@ static bool find_least(struct backup_reader *reader, struct view *ret_least) {
     return is_any;
 }
 
+/* `copies` has the key's intact copies, and room for one more. */
+static void merge_copy(struct backup_key *key, struct backup_copy *copies, struct backup_copy copy,
+                       struct arena *arena) {
+    copies[key->intact_copies++] = copy;
+    key->copies = copies;
+    key->copy_count = key->copy_count > 0 || copy.object.collection != NULL ? key->intact_copies : 0;
+    copy.object.collection = NULL;
+    key->object = object_merge(&key->object, &copy.object, CONFLICT_SIBLINGS, arena);
+}
+
 /* Merges one folder's record into the key, unless it is damaged. `copies` has room for a record and a hint of each. */
 static void add_copy(struct backup_key *key, struct backup_copy *copies, size_t index, struct view sealed,
                      uint64_t hash, struct arena *arena) {
@@ -300,11 +348,7 @@ static void add_copy(struct backup_key *key, struct backup_copy *copies, size_t 
         key->damaged_copies++;
         return;
     }
-    copies[key->intact_copies++] = (struct backup_copy){index / 2, object};
-    key->copies = object.collection != NULL ? copies : key->copies;
-    key->copy_count = key->copies != NULL ? key->intact_copies : 0;
-    object.collection = NULL;
-    key->object = object_merge(&key->object, &object, CONFLICT_SIBLINGS, arena);
+    merge_copy(key, copies, (struct backup_copy){index / 2, object}, arena);
 }
 
 static void report_holes(struct backup_reader *reader) {
@@ -322,7 +366,7 @@ static void report_holes(struct backup_reader *reader) {
 
 /* FLUSHALL and FLUSHDB only record a timestamp. A backup made soon afterwards still holds the older records. */
 static void drop_flushed_values(const struct backup_reader *reader, struct backup_key *key, struct arena *arena) {
-    struct hybrid_time flush = floors_of_key(&reader->flushes, key->name);
+    struct hybrid_time flush = floors_of_key(&reader->flushes, page_owner(key->name));
     bool has_flushed_value = false;
     key->flushed_until = flush;
     for (uint32_t i = 0; i < key->object.value_count; i++) {
@@ -333,6 +377,40 @@ static void drop_flushed_values(const struct backup_reader *reader, struct backu
     } else if (flush.value != 0 && has_flushed_value) {
         key->object = object_above(&key->object, flush, arena);
     }
+}
+
+static struct backup_copy *with_room_for_one_more(const struct backup_copy *copies, uint32_t count,
+                                                  struct arena *arena) {
+    struct backup_copy *larger = ARENA_ARRAY(arena, struct backup_copy, count + 1);
+    for (uint32_t i = 0; i < count; i++) {
+        larger[i] = copies[i];
+    }
+    return larger;
+}
+
+void backup_reader_add_copy(const struct backup_reader *reader, struct backup_key *key, const struct object *object,
+                            struct arena *arena) {
+    merge_copy(key, with_room_for_one_more(key->copies, key->intact_copies, arena),
+               (struct backup_copy){.object = *object}, arena);
+    drop_flushed_values(reader, key, arena);
+}
+
+/* If a copy has a part, the merged values lack the elements that have moved into it. The new copy must then have only
+ * the counters, or its context would remove those elements. */
+void backup_key_convert_counters(struct backup_key *key, struct wall_time now, struct arena *arena) {
+    ENSURE(!key->object.is_split && !page_is(key->name));
+    if (!object_has_element_counters(&key->object)) {
+        return;
+    }
+    const struct object values = key->copy_count == 0 ? key->object : object_empty();
+    const struct update counters = old_counters_as_update(&key->object, now, arena);
+    struct part_env env = {.limits = FOREST_DEFAULT_LIMITS, .floor = key->flushed_until, .step_bytes = SIZE_MAX / 2};
+    struct orset *set = part_open(&values, &env, arena);
+    orset_merge_without_pauses(set, &counters);
+    struct backup_copy *copies = with_room_for_one_more(key->copies, key->copy_count, arena);
+    copies[key->copy_count++] = (struct backup_copy){.object = part_commit(&values, set)};
+    key->copies = copies;
+    key->object = object_without_values(&key->object, value_is_element_counter, arena);
 }
 
 bool backup_reader_next(struct backup_reader *reader, struct backup_key *ret_key) {
@@ -358,33 +436,47 @@ bool backup_reader_next(struct backup_reader *reader, struct backup_key *ret_key
     reader->figures.records += ret_key->intact_copies + ret_key->damaged_copies;
     reader->figures.damaged += ret_key->damaged_copies;
     drop_flushed_values(reader, ret_key, &reader->arena);
+    if (object_has_element_counters(&ret_key->object) && !ret_key->object.is_split && !page_is(ret_key->name)) {
+        backup_key_convert_counters(ret_key, (struct wall_time){unix_time_ms()}, &reader->arena);
+    }
     return true;
 }
 
-/* The record is valid until the next use of the port. */
-static bool get(struct leaf_port *port, enum leaf_family family, struct view place, struct view *ret_sealed) {
-    enum leaf_status status = port->operations->get(port, family, place, 0, ret_sealed);
-    ENSURE(status != LEAF_PENDING); /* the database is read-only */
+struct view backup_reader_place(struct backup_reader *reader, struct partition partition, struct view name,
+                                uint64_t *ret_hash) {
+    uint8_t start[PLACE_BYTES];
+    *ret_hash = hash64(name, store_hash_seed(reader->cluster));
+    object_place_write(start, partition, *ret_hash);
+    buffer_set(&reader->place, view_of(start, sizeof(start)));
+    buffer_append_view(&reader->place, name);
+    return buffer_view(&reader->place);
+}
+
+/* The record is valid until the next use of the folder. */
+static bool get(struct backup_reader *reader, size_t folder, enum leaf_family family, struct view place,
+                struct view *ret_sealed) {
+    const enum leaf_status status = leaf_get_and_wait(reader->backups[folder].port, family, place, ret_sealed);
+    reader->figures.failed_reads += status == LEAF_FAILED ? 1 : 0;
     return status == LEAF_DONE;
 }
 
-static struct view place_of(struct partition partition, uint64_t hash, struct view name, struct arena *arena) {
-    uint8_t *place = arena_take(arena, PLACE_BYTES + name.size);
-    object_place_write(place, partition, hash);
-    view_store(place + PLACE_BYTES, name);
-    return view_of(place, PLACE_BYTES + name.size);
+bool backup_reader_has_object(struct backup_reader *reader, size_t folder, struct partition partition,
+                              struct view name) {
+    uint64_t hash;
+    struct view sealed;
+    return get(reader, folder, LEAF_OBJECTS, backup_reader_place(reader, partition, name, &hash), &sealed);
 }
 
 struct backup_key backup_reader_find(struct backup_reader *reader, struct partition partition, struct view name,
                                      struct arena *arena) {
     struct backup_key key = {.name = name, .partition = partition};
     struct backup_copy *copies = ARENA_ARRAY(arena, struct backup_copy, reader->count * 2);
-    uint64_t hash = hash64(name, store_hash_seed(reader->cluster));
-    struct view place = place_of(partition, hash, name, arena);
+    uint64_t hash;
+    struct view place = backup_reader_place(reader, partition, name, &hash);
     for (size_t i = 0; i < reader->count * 2; i++) {
         const struct backup *backup = &reader->backups[i / 2];
         struct view sealed;
-        if (backup->folder.is_readable && get(backup->port, family_of(i), place, &sealed)) {
+        if (backup->folder.is_readable && get(reader, i / 2, family_of(i), place, &sealed)) {
             add_copy(&key, copies, i, sealed, hash, arena);
         }
     }
@@ -396,10 +488,10 @@ bool backup_reader_node(struct backup_reader *reader, struct backup_node node, s
                         struct view *ret_node) {
     uint8_t room[TREE_NODE_KEY_BYTES_MAX];
     struct view name = tree_nodes_record_key(node.generation, (struct tree_node_id){node.id}, room);
-    uint64_t hash = hash64(name, store_hash_seed(reader->cluster));
-    struct view place = place_of(storage_nodes_of(node.partition), hash, name, arena);
+    uint64_t hash;
+    struct view place = backup_reader_place(reader, storage_nodes_of(node.partition), name, &hash);
     struct view sealed;
-    if (!get(reader->backups[node.folder].port, LEAF_OBJECTS, place, &sealed) || !seal_open(sealed, hash, ret_node)) {
+    if (!get(reader, node.folder, LEAF_OBJECTS, place, &sealed) || !seal_open(sealed, hash, ret_node)) {
         return false;
     }
     *ret_node = arena_copy(arena, *ret_node);

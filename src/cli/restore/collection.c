@@ -1,7 +1,6 @@
 #include "cli/restore/collection.h"
 
 #include "base/heap.h"
-#include "cli/restore/pages.h"
 #include "orset/expired.h"
 #include "orset/merge.h"
 #include "orset/upkeep.h"
@@ -349,8 +348,9 @@ struct restore_collection *restore_collection_open(struct backup_reader *reader,
     for (uint32_t i = 0; i < key->copy_count; i++) {
         struct source *source = &collection->sources[i];
         *source = (struct source){.collection = collection, .copy = &key->copies[i], .object = key->copies[i].object};
-        /* A copy that has missed a split must not pass off the root's elements as the collection. */
-        source->object.is_split = key->object.is_split;
+        if (key->object.is_split && source->object.collection == NULL) {
+            source->object = object_empty(); /* a root's elements are read as a page, or have been converted */
+        }
         source->env = (struct part_env){
             .load = load_node,
             .self = source,
@@ -365,10 +365,10 @@ struct restore_collection *restore_collection_open(struct backup_reader *reader,
 }
 
 struct restore_collection *restore_collection_open_pages(struct backup_reader *reader, const struct backup_key *root,
-                                                         struct page_place orphan, struct wall_time now) {
+                                                         struct page_places orphans, struct wall_time now) {
     struct restore_collection *collection = heap_take_zeroed(sizeof(*collection));
     *collection = (struct restore_collection){
-        .key = root, .pages = {.reader = reader, .root = root, .orphan = orphan}, .now = now};
+        .key = root, .pages = {.reader = reader, .root = root, .orphans = orphans}, .now = now};
     (void)survey(collection);
     return collection;
 }

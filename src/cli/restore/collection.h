@@ -11,17 +11,17 @@
 #define GRAMME_CLI_RESTORE_COLLECTION_H
 
 #include "cli/backup/reader.h"
+#include "cli/restore/pages.h"
 #include "orset/part.h"
-#include "ring/page.h"
 
 struct restore_collection;
 
 /* Reads the key's parts once. A copy with a damaged or missing node loses that range, and is reported. */
 struct restore_collection *restore_collection_open(struct backup_reader *reader, const struct backup_key *key,
                                                    struct wall_time now);
-/* Reads a collection in a format of release 0.2.0 once (cli/restore/pages.h). */
+/* Reads a collection in pages once. The orphans must outlive it. */
 struct restore_collection *restore_collection_open_pages(struct backup_reader *reader, const struct backup_key *root,
-                                                         struct page_place orphan, struct wall_time now);
+                                                         struct page_places orphans, struct wall_time now);
 void restore_collection_close(struct restore_collection *collection);
 
 /* The elements that are neither deleted nor expired. */

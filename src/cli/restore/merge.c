@@ -11,7 +11,7 @@
 #include "base/rng.h"
 #include "rdb/payload.h"
 #include "ring/database.h"
-#include "ring/page.h"
+#include "migration/page.h"
 #include "types/redis_payload.h"
 #include "version/counter.h"
 #include "version/object_codec.h"
@@ -227,7 +227,8 @@ static bool send_if_orphan(struct merger *merger, const struct backup_key *page,
         struct page_place place;
         const struct backup_key root =
             backup_reader_find(merger->run->reader, page->partition, page_root(page->name, &place), &arena);
-        struct restore_collection *collection = restore_collection_open_pages(merger->run->reader, &root, place, now);
+        struct restore_collection *collection =
+            restore_collection_open_pages(merger->run->reader, &root, (struct page_places){&place, 1}, now);
         if (restore_collection_count(collection) > 0) {
             restore_report_item(&merger->run->report, FINDING_NOTE, "orphaned-pages", finding_key(root.name),
                                 "these keys have pages from release 0.2.0 that nothing refers to; "
@@ -272,7 +273,7 @@ static bool send_key(struct merger *merger, const struct backup_key *key) {
     }
     if (restore_pages_are_needed(key) &&
         !send_collection(merger, key,
-                         restore_collection_open_pages(merger->run->reader, key, (struct page_place){0}, now), now)) {
+                         restore_collection_open_pages(merger->run->reader, key, (struct page_places){0}, now), now)) {
         return false;
     }
     const struct object rest = values_beside_elements(key, &merger->arena);

@@ -3,17 +3,15 @@
 static bool is_converted(const struct backup_key *root) {
     for (uint32_t i = 0; i < root->copy_count; i++) {
         const struct collection_part *part = root->copies[i].object.collection;
-        if (part != NULL && (part->flags & PART_HAS_PAGES) != 0) {
+        if (part != NULL && page_walk_has_ended(part)) {
             return true;
         }
     }
     return false;
 }
 
-/* Counters beside a part belong to its elements, and the cluster adds them to those. */
 bool restore_pages_are_needed(const struct backup_key *key) {
-    return key->object.is_split ? !is_converted(key)
-                                : key->copy_count == 0 && object_has_element_counters(&key->object);
+    return key->object.is_split && !is_converted(key);
 }
 
 bool restore_pages_is_orphan(struct backup_reader *reader, const struct backup_key *page, struct arena *arena) {
@@ -25,14 +23,24 @@ bool restore_pages_is_orphan(struct backup_reader *reader, const struct backup_k
     return !is_converted(&root);
 }
 
+static bool is_above_orphan(const struct restore_pages *pages, struct page_place place) {
+    for (size_t i = 0; i < pages->orphans.count; i++) {
+        const struct page_place orphan = pages->orphans.items[i];
+        if (place.digits < orphan.digits && page_place_contains(place, orphan.hash)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void read_children(struct restore_pages *pages) {
     struct arena *arena = page_walk_arena(pages->walk);
     for (uint32_t digit = 0; digit < PAGE_CHILDREN; digit++) {
         struct page_place place = page_place_below(page_walk_place(pages->walk), digit);
         struct view name = page_name(pages->root->name, place, arena);
         struct object page = backup_reader_find(pages->reader, pages->root->partition, name, arena).object;
-        if (place.digits < pages->orphan.digits && page_place_contains(place, pages->orphan.hash)) {
-            page = page_as_split(&page, (struct hybrid_time){0}, arena);
+        if (is_above_orphan(pages, place)) {
+            page = page_as_split(&page, arena);
         }
         page_walk_take(pages->walk, digit, &page);
     }
@@ -41,14 +49,12 @@ static void read_children(struct restore_pages *pages) {
 bool restore_pages_next(struct restore_pages *pages, struct wall_time now, size_t update_bytes,
                         struct update *ret_update) {
     if (pages->walk == NULL) {
-        const struct object root = page_as_split(&pages->root->object, (struct hybrid_time){0}, &pages->arena);
+        const struct object root = page_as_split(&pages->root->object, &pages->arena);
         pages->walk = page_walk_begin(&root, now, update_bytes);
     }
     enum page_walk_state state;
     while ((state = page_walk_advance(pages->walk)) == PAGE_WALK_READS) {
-        if (pages->root->object.is_split || pages->orphan.digits > 0) {
-            read_children(pages);
-        }
+        read_children(pages);
     }
     *ret_update = *page_walk_update(pages->walk);
     return state == PAGE_WALK_UPDATE;

@@ -1,22 +1,28 @@
-/* Reads the collections of release 0.2.0 that a cluster does not accept as they are: those in pages, and those with
- * counters (orset/page_walk.h). Memory is bounded by one path through the pages and one update. */
+/* Reads a collection that release 0.2.0 stored in pages (migration/page_walk.h). Memory is bounded by one path through
+ * the pages and one update. */
 #ifndef GRAMME_CLI_RESTORE_PAGES_H
 #define GRAMME_CLI_RESTORE_PAGES_H
 
 #include "cli/backup/reader.h"
-#include "orset/page_walk.h"
+#include "migration/page_walk.h"
+
+struct page_places {
+    const struct page_place *items;
+    size_t count;
+};
 
 struct restore_pages {
     struct backup_reader *reader;
     const struct backup_key *root;
-    struct page_place orphan; /* its ancestors count as split; 0 digits: there is none */
-    struct page_walk *walk;   /* NULL unless a walk is under way */
+    struct page_places orphans; /* their ancestors count as split */
+    struct page_walk *walk;     /* NULL unless a walk is under way */
     struct arena arena;
 };
 
 /* Whether the key has elements that only restore_pages_next() can supply. */
 bool restore_pages_are_needed(const struct backup_key *key);
-/* Whether the page has elements that a walk from its root does not reach (repair/old_pages.h). */
+/* Whether the page has elements that a walk from its root does not reach. Such an orphan was written during a
+ * flush, or the split of its parent was lost. Release 0.2.0 would have recreated the parent and shown the page. */
 bool restore_pages_is_orphan(struct backup_reader *reader, const struct backup_key *page, struct arena *arena);
 
 /* Starts or continues the walk, and returns false with its last update. An update is valid until the next call. */

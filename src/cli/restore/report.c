@@ -2,7 +2,7 @@
 
 #include "base/buffer.h"
 #include "ring/database.h"
-#include "ring/page.h"
+#include "migration/page.h"
 
 #include <stdarg.h>
 #include <stdio.h>

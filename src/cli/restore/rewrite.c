@@ -231,23 +231,14 @@ static void write_collection(struct rewriter *rewriter, struct view key, struct 
 
 /* ---- all keys ---- */
 
-/* Only a merge in the cluster can add such elements to the rest of their collection. */
-static bool has_unconverted_elements(struct rewriter *rewriter, const struct backup_key *key,
-                                     const struct shown_key *shown) {
-    if (page_is(key->name)) {
-        return restore_pages_is_orphan(rewriter->run->reader, key, &rewriter->arena);
-    }
-    return shown->collection != NULL && object_has_element_counters(&shown->values);
-}
-
 static void write_key(struct rewriter *rewriter, const struct backup_key *key) {
     struct restore_run *run = rewriter->run;
     const struct wall_time now = {unix_time_ms()};
     arena_reset(&rewriter->arena);
     struct shown_key shown = shown_key_open(run->reader, key, now, &rewriter->arena);
-    if (has_unconverted_elements(rewriter, key, &shown)) {
+    if (page_is(key->name) && restore_pages_is_orphan(run->reader, key, &rewriter->arena)) {
         restore_report_item(&run->report, FINDING_MISSING, "unconverted-keys", finding_key(key->name),
-                            "these keys have stray pages or counters from release 0.2.0, "
+                            "these keys have stray pages from release 0.2.0, "
                             "which only a restore into a new cluster brings back");
     }
     if (shown.collection != NULL) {

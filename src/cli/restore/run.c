@@ -9,7 +9,7 @@
 #include "cli/restore/staging.h"
 #include "cli/restore/tables.h"
 #include "ring/database.h"
-#include "ring/page.h"
+#include "migration/page.h"
 #include "server/clock.h"
 
 #include <inttypes.h>

@@ -6,7 +6,7 @@
 #include "version/shown.h"
 
 struct object values_beside_elements(const struct backup_key *key, struct arena *arena) {
-    if (key->object.is_split || restore_pages_are_needed(key)) {
+    if (key->object.is_split) {
         return object_without_values(&key->object, value_is_element, arena);
     }
     return key->copy_count > 0 ? object_without_tree_values(&key->object, arena) : key->object;
@@ -22,7 +22,7 @@ struct shown_key shown_key_open(struct backup_reader *reader, const struct backu
     shown.values.is_split = false;
     shown.value = object_shown(&shown.values, now, arena);
     if (restore_pages_are_needed(key)) {
-        shown.collection = restore_collection_open_pages(reader, key, (struct page_place){0}, now);
+        shown.collection = restore_collection_open_pages(reader, key, (struct page_places){0}, now);
     } else if (key->copy_count > 0) {
         shown.collection = restore_collection_open(reader, key, now);
     } else {

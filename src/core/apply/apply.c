@@ -370,17 +370,6 @@ static struct result evaluate_command(const struct object *object, const struct 
     return replied_because(call.reason, env);
 }
 
-static struct result evaluate_conversion(const struct object *object, const struct apply_env *env,
-                                         struct effect *effect) {
-    if (!object_has_element_counters(object)) {
-        return (struct result){.outcome = OUTCOME_UNCHANGED};
-    }
-    effect->kind = EFFECT_COUNTERS;
-    effect->elements = collection_sum_counters(object, env);
-    effect->past.greatest = object->context.greatest;
-    return (struct result){.outcome = OUTCOME_DONE};
-}
-
 static struct result evaluate_upkeep(const struct object *object, struct wall_time reclaims_until,
                                      const struct apply_env *env, struct effect *effect) {
     struct orset_header header;
@@ -463,13 +452,11 @@ static struct result evaluate_restore(const struct object *object, const struct 
                                       const struct apply_env *env, struct effect *effect) {
     struct object *restored = &effect->restored;
     if (!object_decode(operation->value, env->arena, restored) || object_is_absent(restored) ||
-        !object_is_whole(restored) || (has(operation, OPERATION_IF_ABSENT) && !has_only_strings(restored)) ||
+        !object_is_whole(restored) || object_needs_migration(restored) ||
+        (has(operation, OPERATION_IF_ABSENT) && !has_only_strings(restored)) ||
         ((object->collection != NULL || restored->collection != NULL) &&
          !part_as_update(restored, env->arena, &effect->restored_part))) {
         return refused("ERR the payload is not a valid record from a Gramme backup");
-    }
-    if (restored->is_split) {
-        return refused("ERR the record belongs to a paged collection: use `gramme restore` of this release");
     }
     if (restored->collection != NULL && restored->context.greatest.value <= env->flushed_until.value) {
         return refused(PREDATES_FLUSH);
@@ -486,7 +473,7 @@ static struct result evaluate_restore(const struct object *object, const struct 
         return (struct result){.outcome = OUTCOME_UNCHANGED};
     }
     if (operation->restore.is_checked && !object_is_absent(object) && !object_is_placeholder(object)) {
-        if (!object_has_live(object, env->now) && !object_awaits_pages(object)) {
+        if (!object_has_live(object, env->now)) {
             return refused(RESTORE_KEY_IS_DELETED);
         }
         if (may_double(object, restored, env->now)) {
@@ -494,7 +481,7 @@ static struct result evaluate_restore(const struct object *object, const struct 
         }
     }
     if (has(operation, OPERATION_IF_ABSENT)) {
-        if (object_has_live(object, env->now) || object_awaits_pages(object)) {
+        if (object_has_live(object, env->now)) {
             return (struct result){.outcome = OUTCOME_UNCHANGED};
         }
         *restored = as_new_versions(restored, object, env->arena);
@@ -520,9 +507,6 @@ static struct result evaluate(const struct object *object, const struct operatio
     }
     if (operation->kind == OPERATION_UPKEEP) {
         return evaluate_upkeep(object, (struct wall_time){operation->upkeep.reclaims_until_ms}, env, ret_effect);
-    }
-    if (operation->kind == OPERATION_CONVERT) {
-        return evaluate_conversion(object, env, ret_effect);
     }
     if (operation_is(operation, TRAIT_COMMAND)) {
         return evaluate_command(object, operation, env, ret_effect);
@@ -565,7 +549,7 @@ bool effect_increments(const struct effect *effect) {
             return true;
         }
     }
-    return effect->kind == EFFECT_INCREMENT || effect->kind == EFFECT_COUNTERS;
+    return effect->kind == EFFECT_INCREMENT;
 }
 
 bool effect_siblings_fit(const struct effect *effect, const struct object *object) {
@@ -628,8 +612,6 @@ static struct object with_effect(const struct draft *draft, struct effect *effec
         return object_expire(object, (struct expiry){effect->expires_at, draft->stamp.time}, env->now, env->arena);
     case EFFECT_COLLECTION:
         return elements_replace_values(object, effect->elements.replaces_all, env->now, env->arena);
-    case EFFECT_COUNTERS:
-        return object_without_values(object, value_is_element_counter, env->arena);
     case EFFECT_RESTORE:
         return with_restored(draft, effect, env->arena);
     case EFFECT_EXPIRED:

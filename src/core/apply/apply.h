@@ -51,7 +51,6 @@ enum effect_kind {
     EFFECT_INCREMENT,  /* adds to the counter of a string */
     EFFECT_EXPIRY,     /* sets the expiry time of every live value */
     EFFECT_COLLECTION, /* changes elements of its collection part */
-    EFFECT_COUNTERS,   /* moves the counters of elements into its collection part */
     EFFECT_UPKEEP,     /* writes or purges resets in its collection part, or reclaims expired fields */
     EFFECT_EXPIRED,    /* makes final what has expired by now, whatever a clock says later */
     EFFECT_RESTORE,    /* merges an object from a backup */

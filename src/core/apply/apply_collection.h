@@ -11,10 +11,6 @@
 /* Points the call at the part, if that is what clients see of the key. `ret_view` is the prepared view, or NULL. */
 bool collection_open_call(const struct object *object, const struct apply_env *env, struct type_call *call,
                           struct orset **ret_view);
-/* The increments that replace the counters of the object's elements. */
-struct element_write collection_sum_counters(const struct object *object, const struct apply_env *env);
-/* Whether this copy has dropped the counters of its elements, but has not applied the write that has their sums. */
-bool collection_lacks_conversion(const struct object *object, struct arena *arena);
 /* The result of OPERATION_READ_WHOLE: the object that clients see, with all its elements as values. */
 bool collection_read_whole(const struct object *object, const struct apply_env *env, struct result *ret_result);
 

@@ -512,8 +512,7 @@ static void run_series(struct shard *shard, struct batch *batch) {
 /* A plain SET of a string is spared the lookup of its database's flush timestamp. */
 static bool may_touch_part(const struct request *leader, const struct copy *copy) {
     return copy->object.collection != NULL || is_series(leader) || operation_is(&leader->operation, TRAIT_COMMAND) ||
-           leader->operation.kind == OPERATION_CONVERT || leader->operation.kind == OPERATION_RESTORE ||
-           leader->write.reported.size > 0;
+           leader->operation.kind == OPERATION_RESTORE || leader->write.reported.size > 0;
 }
 
 static void run(struct shard *shard, struct request *leader, struct copy *copy) {
@@ -584,8 +583,6 @@ static void run_on_loaded(struct shard *shard, struct request *request, struct c
     } else if (is_second_round && second_round_is_obsolete(shard, request, copy)) {
         blob_give(&shard->blobs, &request->write.siblings); /* they are the later write's concern now */
         commit_advance(shard, request);
-    } else if (!is_second_round && shard->up.intercept_paged(shard, request, copy)) {
-        return;
     } else if (request->write.mode == WRITE_OPTIMISTIC && !optimistic_suits_copy(shard, request, copy)) {
         read_begin(shard, request);
     } else {

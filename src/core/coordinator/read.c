@@ -321,9 +321,6 @@ static bool rely_on_copy(struct shard *shard, struct request *request, const str
 }
 
 static void use_merged_copy(struct shard *shard, struct request *request, struct copy *copy) {
-    if (shard->up.intercept_paged(shard, request, copy)) {
-        return;
-    }
     if (request_is_linearizable(request) && !rely_on_copy(shard, request, copy)) {
         return;
     }
@@ -423,20 +420,6 @@ static void refuse_unreadable(struct shard *shard, struct request *request) {
                            VIEW("IOERR this node cannot read its copy of the key"));
 }
 
-/* A copy that has missed the conversion of its counters lacks increments that its replicas have acknowledged
- * (upgrade/conversion.h), so R copies are not enough. Returns false if the read can use the merged copy. */
-static bool require_another_copy(struct shard *shard, struct request *request, const struct copy *merged) {
-    if (!collection_lacks_conversion(&merged->object, &shard->scratch) ||
-        request_has(request, OPERATION_MAY_SKIP_READ)) {
-        return false;
-    }
-    struct quorum *quorum = &request->quorum;
-    if (quorum->read_quorum <= quorum->copies) {
-        quorum->read_quorum = (uint8_t)(quorum->copies + 1);
-    }
-    return !quorum_read_is_over(quorum, false, false);
-}
-
 /* A commit has ended if the key's coordinator has answered with the same copy. */
 static bool may_show_unfinished_commit(struct shard *shard, const struct request *request, const struct copy *copy) {
     if ((uses_kept_object(request) && copy->object.collection == NULL) || !commit_waits_was_overtaken(shard, request)) {
@@ -468,11 +451,6 @@ static void end_phase(struct shard *shard, struct request *request) {
     }
     if (status == STORAGE_DAMAGED || status == STORAGE_ERROR) {
         refuse_unreadable(shard, request);
-        return;
-    }
-    if (status == STORAGE_FOUND && require_another_copy(shard, request, &copy)) {
-        schedule_hedge(shard, request);
-        read_continue(shard, request);
         return;
     }
     timers_cancel(&shard->timers, &request->hedge.timer);
@@ -574,7 +552,7 @@ static void advance(struct shard *shard, struct request *request) {
 
 /* A tombstone or an expired value says that the key is missing, which only a replica that is in sync may say. */
 static bool shows_key(const struct shard *shard, const struct object *object) {
-    return object->is_split || object_has_live(object, shard_wall(shard));
+    return object_has_live(object, shard_wall(shard));
 }
 
 /* An addition can create a collection again on replicas that have lost it. Their copies lack all the older elements, so

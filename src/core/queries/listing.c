@@ -399,7 +399,7 @@ static void take(struct shard *shard, struct listing_request *request, struct pa
     struct object object;
     struct object left;
     const uint8_t database = key_is_internal(scanned->key) ? DATABASE_INTERNAL : database_of_key(scanned->key);
-    if (page_is(scanned->key) || database != request->database) {
+    if (database != request->database) {
         return;
     }
     if (scanned->status != STORAGE_FOUND || !record_decode(scanned->record, &record) ||

@@ -229,7 +229,7 @@ enum storage_status expired_copy_free(struct shard *shard, const struct expired_
     }
     if ((expired->ttl_hash != 0 && ttl_hash_of(shard, &copy.object) != expired->ttl_hash) ||
         expired_copy_history(shard, expired, &copy.object).first_write.ms < quiet_since.ms ||
-        due_needs_conversion(&copy.object) || shard->up.is_proposing(shard, expired->key)) {
+        shard->up.is_proposing(shard, expired->key)) {
         return STORAGE_ABSENT;
     }
     struct object freed;

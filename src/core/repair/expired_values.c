@@ -411,7 +411,7 @@ void expired_values_offer(struct shard *shard, struct partition partition, struc
                           const struct object *object) {
     struct expired_values *values = state_of(shard);
     const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, key);
-    if (!due_may_free(key, object)) {
+    if (!due_may_free(object)) {
         values->keeps_counters = values->keeps_counters || (object_is_key(object) && due_is_reapable(shard, object));
         return;
     }

@@ -15,12 +15,10 @@
 #include "replica/sync/informed.h"
 #include "replica/collections/partial_expiry.h"
 #include "replica/label.h"
-#include "repair/old_pages.h"
 #include "replica/replica.h"
 #include "replica/replica_answers.h"
 #include "repair/stable_point.h"
 #include "replica/sync/trees.h"
-#include "ring/page.h"
 #include "ring/regional_key.h"
 #include "shared/shard_state.h"
 #include "wire/fence_message.h"
@@ -220,17 +218,6 @@ static void tell_owners(struct shard *shard, enum fence_message_kind kind, const
     }
 }
 
-/* The records of a paged collection cover each other's elements, so none may change until it has been converted. Its
- * pages are then purged whatever they hold, from the leaves up (repair/old_pages.h). */
-static bool is_bound(struct shard *shard, struct partition partition, enum proof_aim aim, struct view key,
-                     const struct object *object) {
-    if (page_is(key) ? aim != PROOF_REAPS || !old_pages_is_converted(shard, partition, key)
-                     : object_awaits_pages(object)) {
-        return true;
-    }
-    return object->is_split && old_pages_has_children(shard, partition, key);
-}
-
 static bool is_as_meant(struct shard *shard, enum proof_aim aim, const struct proof_key *key, const struct copy *copy) {
     if (aim == PROOF_STABLE) {
         return digest_equal(stable_point_claim(shard, key->key, copy), key->what);
@@ -253,7 +240,7 @@ static bool is_as_meant(struct shard *shard, enum proof_aim aim, const struct pr
         return is_same || shipping_lags_less(shard, SHIPPING_LAG_MS_MAX);
     }
     due_pass_timestamp(shard, &copy->object);
-    return (is_same && (page_is(key->key) || due_is_reapable(shard, &copy->object))) || MUTANT(REAP_CHANGED);
+    return (is_same && due_is_reapable(shard, &copy->object)) || MUTANT(REAP_CHANGED);
 }
 
 /* The copy is there and is what is meant; PENDING when storage has to look first. */
@@ -263,9 +250,7 @@ static enum storage_status load_same(struct shard *shard, const struct message_p
     if (status != STORAGE_FOUND) {
         return status;
     }
-    bool is_same = is_as_meant(shard, message->aim, key, ret_copy) &&
-                   !is_bound(shard, message->partition, message->aim, key->key, &ret_copy->object);
-    return is_same ? STORAGE_FOUND : STORAGE_ABSENT;
+    return is_as_meant(shard, message->aim, key, ret_copy) ? STORAGE_FOUND : STORAGE_ABSENT;
 }
 
 /* A leader with a slow clock could still serve or renew a linearizable key whose expiry is after the list's time. */
@@ -542,23 +527,6 @@ static void propose(struct shard *shard, struct partition partition, struct view
     found->time = time.value > found->time.value ? time : found->time;
 }
 
-/* Asks for the conversion of what release 0.2.0 has stored. Returns whether the record must stay as it is for now. */
-static bool keeps_old_format(struct shard *shard, struct partition partition, struct view key,
-                             const struct object *object) {
-    struct reaper *reaper = shard->reaper;
-    bool is_page = page_is(key);
-    bool is_unconverted = object_awaits_pages(object);
-    if (is_page) {
-        uint64_t root = hash64(page_owner(key), 0);
-        is_unconverted = root == reaper->unconverted_root || !old_pages_is_converted(shard, partition, key);
-        reaper->unconverted_root = is_unconverted ? root : reaper->unconverted_root;
-    }
-    if (is_unconverted || (!is_page && object_has_element_counters(object))) {
-        shard->up.convert(shard, partition, key);
-    }
-    return is_unconverted || (object->is_split && old_pages_has_children(shard, partition, key));
-}
-
 /* The coordinator reads only its own region, and another region may have extended a TTL. */
 static void reclaim_fields(struct shard *shard, struct partition partition, struct view key, struct view object_bytes) {
     struct member_index replicas[ALL_REPLICAS_MAX];
@@ -595,10 +563,7 @@ static void take_copy(struct shard *shard, struct partition partition, uint64_t 
         !may_prove(shard, keyspace, partition)) {
         return;
     }
-    if (keeps_old_format(shard, partition, key, object)) {
-        return;
-    }
-    if (page_is(key) || due_is_reapable(shard, object)) {
+    if (due_is_reapable(shard, object)) {
         propose(shard, partition, key, PROOF_REAPS, trees_entry(shard, key, copy->record.object_bytes),
                 object_greatest_time(object));
         return;
@@ -741,7 +706,6 @@ static void on_scanned(struct shard *shard, const struct scan_page *page) {
         due_look_again(shard, partition);
         return;
     }
-    reaper->unconverted_root = 0;
     reaper->ground = ground_of(shard, partition);
     for (uint32_t index = 0; index < page->count; index++) {
         bytes += page->records[index].key.size + page->records[index].record.size;

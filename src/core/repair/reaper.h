@@ -78,7 +78,6 @@ struct reaper {
     struct purge_pace pace;
     uint64_t next_hash;
     uint64_t last_hash;           /* of the range that is being scanned */
-    uint64_t unconverted_root;    /* the hash of its key, so that a scan need not decode a root for each of its pages */
     bool is_midway;               /* of the partition of the reaper's pass (replica/due.h) */
     bool has_range;               /* that pass has not scanned all its segments yet */
     uint32_t reads;               /* of listed keys, that storage has not answered */

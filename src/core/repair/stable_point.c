@@ -37,15 +37,8 @@ bool stable_point_forget(struct shard *shard, struct partition partition, struct
     const struct collection_part *part = copy->object.collection;
     struct collection_access *access = collections_access(shard, partition, key);
     struct orset *set = part != NULL ? part_open(&copy->object, &access->env, &shard->scratch) : NULL;
-    if (set == NULL || set->header.jobs[ORSET_JOB_RESETS].size > 0 || (part->flags & PART_HAS_EXPIRED) != 0 ||
-        object_awaits_pages(&copy->object)) {
+    if (set == NULL || set->header.jobs[ORSET_JOB_RESETS].size > 0 || (part->flags & PART_HAS_EXPIRED) != 0) {
         return false;
-    }
-    if (copy->object.is_split) { /* this must go before the part forgets that it has the pages */
-        *ret_object = copy->object;
-        ret_object->is_split = false;
-        ret_object->floor = (struct hybrid_time){0};
-        return true;
     }
     if (tree_is_empty(&set->trees[ORSET_ELEMENTS]) && !context_is_empty(&copy->object.context)) {
         *ret_object = copy->object;

@@ -5,7 +5,6 @@
 #include "links/clocks.h"
 #include "links/lane.h"
 #include "replica/collections/partial_expiry.h"
-#include "ring/page.h"
 #include "shared/shard_state.h"
 #include "shared/summary.h"
 
@@ -71,10 +70,6 @@ static uint64_t now_ms(const struct shard *shard) {
     return shard_now(shard).ns / NS_PER_MS;
 }
 
-bool due_needs_conversion(const struct object *object) {
-    return object_awaits_pages(object) || object_has_element_counters(object);
-}
-
 static bool has_prunable(const struct shard *shard, const struct object *object, uint32_t wanted) {
     uint32_t from = 0;
     for (; wanted > 0 && from + wanted <= object->context.vector_count; wanted--) {
@@ -91,7 +86,7 @@ struct fold due_fold(const struct shard *shard, const struct object *object) {
 
 bool due_part_may_forget(const struct object *object) {
     const struct collection_part *part = object->collection;
-    return part != NULL && ((part->flags & PART_MAY_FORGET) != 0 || object->is_split || part->kind == VALUE_TOMBSTONE);
+    return part != NULL && ((part->flags & PART_MAY_FORGET) != 0 || part->kind == VALUE_TOMBSTONE);
 }
 
 static uint64_t part_due_ms(const struct shard *shard, const struct object *object) {
@@ -145,12 +140,12 @@ static uint64_t pass_ms(const struct shard *shard, uint64_t at_ms) {
     return now_ms(shard) + (at_ms > wall_ms + DUE_EXPIRED_MS ? at_ms - wall_ms + CLOCK_SLACK_MS : DUE_EXPIRED_MS);
 }
 
-bool due_may_free(struct view key, const struct object *object) {
+bool due_may_free(const struct object *object) {
     bool has_bytes = object->collection != NULL;
     for (uint32_t i = 0; i < object->value_count; i++) {
         has_bytes = has_bytes || (object->values[i].type == VALUE_STRING && object->values[i].expiry.at.ms != 0);
     }
-    return has_bytes && !page_is(key) && !due_needs_conversion(object);
+    return has_bytes;
 }
 
 /* The monotonic time at which to free what expires at that wall time. */
@@ -177,15 +172,14 @@ static uint64_t counted_ms_at(const struct due *due, struct partition partition,
 }
 
 /* A key with a TTL is first due to be counted, and the pass that counts it sets the time of its purge. */
-static struct due_time time_for(struct shard *shard, struct view key, const struct object *object, uint64_t counted_ms,
+static struct due_time time_for(struct shard *shard, const struct object *object, uint64_t counted_ms,
                                 uint32_t prunable_min) {
     struct due_time time = {.oldest_ms = tombstone_ms(object)};
     uint64_t expires_at_ms = object_life(object).expires_at_ms;
     uint64_t at_ms = reapable_ms(object);
-    bool is_old_format = due_needs_conversion(object) || page_is(key);
     time.expiry_ms = expires_at_ms > counted_ms ? expires_at_ms : 0;
     time.free_ms = free_ms_of(shard, object, time.expiry_ms == 0 ? expires_at_ms : 0);
-    if (at_ms == 1 || is_old_format) {
+    if (at_ms == 1) {
         time.at_ms = now_ms(shard) + DUE_TOMBSTONES_MS;
         time.prunes = true;
     } else if (has_prunable(shard, object, prunable_min) || due_fold(shard, object).latest != NULL) {
@@ -423,14 +417,14 @@ static bool deserves_listing(const struct shard *shard, struct due_time time, bo
 }
 
 /* Replaces the times of a key, whose entry is `listed` or NULL. Returns the entry, or NULL if the times have gone to
- * the segment. The pages of release 0.2.0 are converted in the order of a scan, so they are never listed. */
+ * the segment. */
 static struct due_key *set_times(struct shard *shard, struct located_key at, struct due_key *listed,
                                  struct due_time time) {
     struct due *due = shard->due;
     struct due_partition *state = &due->partitions[at.partition.value];
     const uint32_t segment = hash_tree_segment(at.place);
     const uint32_t saved = saved_form(with_listed(state, segment));
-    if (!page_is(at.key) && deserves_listing(shard, time, listed != NULL)) {
+    if (deserves_listing(shard, time, listed != NULL)) {
         listed = listed != NULL ? listed : due_keys_add(&state->lists[segment], at.place, at.key, &due->listed_bytes);
     } else if (listed != NULL) {
         listed->time = (struct due_time){0};
@@ -470,19 +464,18 @@ static void note_write(struct shard *shard, struct located_key at, const struct 
     }
 }
 
-static bool is_plain_string(struct view key, const struct object *object) {
+static bool is_plain_string(const struct object *object) {
     return object->value_count == 1 && object->values[0].type == VALUE_STRING && object->values[0].expiry.at.ms == 0 &&
-           object->collection == NULL && object->context.vector_count < DUE_PRUNABLE_ENTRIES && !object->is_split &&
-           !page_is(key);
+           object->collection == NULL && object->context.vector_count < DUE_PRUNABLE_ENTRIES;
 }
 
 void due_stored(struct shard *shard, struct partition partition, uint64_t place, struct view key,
                 const struct object *object) {
     struct due *due = shard->due;
-    if (!due->partitions[partition.value].is_first || is_plain_string(key, object)) {
+    if (!due->partitions[partition.value].is_first || is_plain_string(object)) {
         return;
     }
-    struct due_time time = time_for(shard, key, object, counted_ms_at(due, partition, place), DUE_PRUNABLE_ENTRIES);
+    struct due_time time = time_for(shard, object, counted_ms_at(due, partition, place), DUE_PRUNABLE_ENTRIES);
     time.at_ms = due_sooner_ms(time.at_ms, part_due_ms(shard, object));
     if (due_time_is_set(time)) {
         note_write(shard, (struct located_key){partition, place, key}, object, time);
@@ -676,21 +669,19 @@ static struct due_time time_after_reading(struct shard *shard, enum due_reader r
                                           const struct object *object, const struct due_key *listed) {
     struct due *due = shard->due;
     struct due_pass *pass = &due->passes[reader];
-    struct due_time time = time_for(shard, at.key, object, counted_ms_at(due, at.partition, at.place),
-                                    prunable_min_of(due, reader, at, object));
+    struct due_time time =
+        time_for(shard, object, counted_ms_at(due, at.partition, at.place), prunable_min_of(due, reader, at, object));
     due->read_keys += reader == DUE_REAPER ? 1 : 0;
     pass->has_found_reapable = pass->has_found_reapable || (pass->purges && due_is_reapable(shard, object));
     time.at_ms = due_sooner_ms(time.at_ms, reader == DUE_TREES ? part_due_ms(shard, object) : 0);
-    if (!pass->purges && (due_needs_conversion(object) || page_is(at.key))) {
-        time.at_ms = now_ms(shard); /* this pass starts no conversion, and clients may be waiting for one */
-    } else if (!pass->purges && listed != NULL && time.at_ms != 0) {
+    if (!pass->purges && listed != NULL && time.at_ms != 0) {
         time.at_ms = due_sooner_ms(time.at_ms, listed->time.at_ms);
     }
     if (pass->frees && time.free_ms != 0) {
         const bool is_attempt = time.free_ms <= now_ms(shard) + 1;
         time.free_ms = max_u64(time.free_ms, now_ms(shard) + (is_attempt ? due->free_retry_ms : DUE_EXPIRED_MS));
         /* A key that can never be freed is read only once, to report that. */
-        time.free_ms = is_attempt && !due_may_free(at.key, object) ? 0 : time.free_ms;
+        time.free_ms = is_attempt && !due_may_free(object) ? 0 : time.free_ms;
     }
     return time;
 }

@@ -134,7 +134,7 @@ void due_purged(struct shard *shard, struct partition partition, uint64_t place,
 /* Everything in the object is deleted, or has expired on every member's clock. */
 bool due_is_reapable(const struct shard *shard, const struct object *object);
 /* Whether the object has strings or elements that expire. A counter is hardly larger than a tombstone. */
-bool due_may_free(struct view key, const struct object *object);
+bool due_may_free(const struct object *object);
 /* Moves the hybrid clock past an object whose purge would otherwise wait for the timestamp of a clock that was far
  * ahead and has been corrected. */
 void due_pass_timestamp(struct shard *shard, const struct object *object);
@@ -148,8 +148,6 @@ bool due_has_fields_to_reclaim(const struct shard *shard, const struct object *o
 struct fold due_fold(const struct shard *shard, const struct object *object);
 /* The index of the next version entry to prune, starting at `from`, or the number of entries if there is none. */
 uint32_t due_next_prunable(const struct shard *shard, const struct object *object, uint32_t from);
-/* Whether the object has a format of release 0.2.0 that needs upgrade/conversion.h. */
-bool due_needs_conversion(const struct object *object);
 
 /* ---- metrics ---- */
 

@@ -28,13 +28,10 @@ static void add_expiry(struct key_access *access, struct wall_time expiry, struc
     }
 }
 
-/* The elements of a collection of release 0.2.0 can be in other records, which its version does not cover. */
 struct key_access key_access_of(const struct object *object, struct hybrid_time flushed_until, struct wall_time now,
                                 struct arena *arena) {
     const struct collection_part *part = object->collection;
-    bool is_paged = object->is_split && (part == NULL || (part->flags & PART_HAS_PAGES) == 0);
-    struct key_access access = {.flags = ACCESS_READ | (is_paged ? ACCESS_UNCACHEABLE : 0),
-                                .version = key_version(object, flushed_until)};
+    struct key_access access = {.flags = ACCESS_READ, .version = key_version(object, flushed_until)};
     for (uint32_t i = 0; i < object->value_count; i++) {
         add_expiry(&access, object->values[i].expiry.at, now);
     }

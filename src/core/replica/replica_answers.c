@@ -16,7 +16,6 @@
 #include "replica/collections/staging.h"
 #include "replica/sync/trees.h"
 #include "replica/unsynced_batches.h"
-#include "ring/page.h"
 #include "ring/regional_key.h"
 #include "shared/repair_space.h"
 #include "shared/shard_state.h"
@@ -251,9 +250,8 @@ static bool may_grow(struct shard *shard, const struct message_put *put, const s
     return is_needed ? load_takes_handoff(shard) : load_takes_put(shard);
 }
 
-static enum answer_status refusal_of(struct shard *shard, const struct source *source, const struct message_put *put,
-                                     const struct copy *copy, const struct object *incoming) {
-    return deferred_hints_add(shard, source, put, &copy->object, incoming) ? ANSWER_DEFERRED : ANSWER_FAILED;
+static enum answer_status refusal_of(struct shard *shard, const struct source *source, const struct message_put *put) {
+    return deferred_hints_add(shard, source, put) ? ANSWER_DEFERRED : ANSWER_FAILED;
 }
 
 /* `is_admitted`: there is room for the group that it belongs to. */
@@ -272,7 +270,7 @@ static void put_store(struct shard *shard, const struct source *source, const st
     if ((grows && !may_grow(shard, put, keyspace)) || !put_fits(shard, put, copy, &merged, is_admitted, &changes) ||
         !context_fits(&merged.context)) {
         shard->replica->refusals++;
-        turn_down(shard, source, put, refusal_of(shard, source, put, copy, incoming));
+        turn_down(shard, source, put, refusal_of(shard, source, put));
         return;
     }
     bool wants_answer = ((put->flags & PUT_REPAIR) == 0 || put->request != 0) && merge->progress != MERGE_BEHIND;
@@ -419,8 +417,7 @@ static void take_put(struct shard *shard, const struct source *source, const str
         turn_down(shard, source, &put, ANSWER_FAILED);
     } else if (is_old_delta || (has_part && rejects_proposal(shard, source, &put, &copy, &merge))) {
         answer_put(shard, source, put.request, ANSWER_OTHER, false, (struct view){0});
-    } else if (has_part && merge.progress == MERGE_BEHIND &&
-               deferred_hints_add(shard, source, &put, &copy.object, &incoming)) {
+    } else if (has_part && merge.progress == MERGE_BEHIND && deferred_hints_add(shard, source, &put)) {
         turn_down(shard, source, &put, ANSWER_DEFERRED);
     } else if (has_part) {
         shard->replica->puts++;
@@ -639,7 +636,7 @@ static void answer_with_object(struct shard *shard, const struct message_read *r
 /* The same by the object's head, if that is at hand. */
 static bool answer_by_head(struct shard *shard, const struct message_read *read, struct message_read_answer *answer) {
     struct copy copy;
-    if (read->wants_whole || page_is(read->key) || !replica_load_head(shard, read->partition, read->key, &copy)) {
+    if (read->wants_whole || !replica_load_head(shard, read->partition, read->key, &copy)) {
         return false;
     }
     bool is_same = read->has_digest && digest_equal(read->digest, copy.facts.digest);

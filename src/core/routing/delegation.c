@@ -101,9 +101,8 @@ static bool is_usable(const struct shard *shard, const struct delegation *delega
 /* ---- forwarding ---- */
 
 static bool may_forward(const struct request *request) {
-    return !request_has(request, OPERATION_DELEGATED) && !origin_has(&request->origin, REQUESTER_TAKES_PAGES) &&
-           request->operation.kind != OPERATION_RESTORE && request->write.round == 0 &&
-           list_empty(&request->write.followers);
+    return !request_has(request, OPERATION_DELEGATED) && request->operation.kind != OPERATION_RESTORE &&
+           request->write.round == 0 && list_empty(&request->write.followers);
 }
 
 /* Returns false if the delegation has ended instead. */

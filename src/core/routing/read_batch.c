@@ -12,7 +12,6 @@
 #include "queues/item_leases.h"
 #include "replica/cache/cache_usage.h"
 #include "replica/replica_answers.h"
-#include "ring/page.h"
 #include "wire/compare_message.h"
 
 enum { DEADLINE_DIVISOR = 4 };
@@ -258,8 +257,7 @@ static bool suits_batch(const struct shard *shard, const struct batched_read *re
     struct view key = blob_view(&read->key);
     return ring_is_owner(shard->ring, read->partition, shard->self) && !may_ask_fallback(shard, read->partition) &&
            replica_is_informed(shard, keyspace_of_key(shard->options.keyspaces, key), read->partition) &&
-           key_lock_find(shard, key) == NULL && !item_leases_exist(shard, key) && !page_is(key) &&
-           !load_step_is_full(shard);
+           key_lock_find(shard, key) == NULL && !item_leases_exist(shard, key) && !load_step_is_full(shard);
 }
 
 static bool choose_quorum(const struct shard *shard, const struct read_batch *batch, struct batched_read *read) {

@@ -1,7 +1,6 @@
 #include "shared/hash_tree.h"
 
 #include "base/codec.h"
-#include "ring/page.h"
 #include "version/object_codec.h"
 
 /* The encoding begins with a format byte and the mark. */
@@ -49,7 +48,7 @@ static uint32_t expires(struct key_life life) {
 }
 
 struct key_count key_count_change(struct view key, struct key_life was, struct key_life is) {
-    if (page_is(key) || key_is_internal(key)) {
+    if (key_is_internal(key)) {
         return (struct key_count){0};
     }
     return (struct key_count){(uint32_t)is.is_key - (uint32_t)was.is_key, expires(is) - expires(was),

@@ -27,11 +27,10 @@ enum requester_trait {
     REQUESTER_SERVES_CLIENT = 1 << 0, /* a client is waiting for them, as for its own */
     REQUESTER_IS_UNCOUNTED = 1 << 1,  /* they do not count as a use of their keys */
     REQUESTER_BATCHES_READS = 1 << 2, /* they may join a read batch (routing/read_batch.h) */
-    REQUESTER_TAKES_PAGES = 1 << 3,   /* they work on this replica's records of release 0.2.0, as those are */
-    REQUESTER_IS_BARRIER = 1 << 4,    /* they only wait for the key's lock (routing/delegation.h) */
-    REQUESTER_COMMITS_LOCKS = 1 << 5, /* they are locks that it has taken over to commit, and it has a `resume` */
+    REQUESTER_IS_BARRIER = 1 << 3,    /* they only wait for the key's lock (routing/delegation.h) */
+    REQUESTER_COMMITS_LOCKS = 1 << 4, /* they are locks that it has taken over to commit, and it has a `resume` */
     REQUESTER_MERGES_INTENTS =
-        1 << 6, /* they are merges, and its `resume` is called once this node's copy has the delta */
+        1 << 5, /* they are merges, and its `resume` is called once this node's copy has the delta */
 };
 
 /* A module that sends operations. Each is a constant of that module. */

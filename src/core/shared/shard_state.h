@@ -99,20 +99,16 @@ struct shard_calls {
     void (*reading)(struct shard *shard, struct view key, struct view object_bytes);
     /* A record has been stored with tree nodes of that generation (replica/collections/staging.h). */
     void (*generation_stored)(struct shard *shard, uint64_t generation);
-    /* Each of these three may send a request to another replica, and returns true if the request must not go on here:
-     * before it starts, when its read waits for a slow catch-up (routing/delegation.h), and when its key turns out
-     * to be paged (routing/old_formats.h). */
+    /* Each of these two may send a request to another replica, and returns true if the request must not go on here:
+     * before it starts, and when its read waits for a slow catch-up (routing/delegation.h). */
     bool (*intercept_start)(struct shard *shard, struct request *request);
     bool (*intercept_lagging)(struct shard *shard, struct request *request, struct member_index ahead);
-    bool (*intercept_paged)(struct shard *shard, struct request *request, const struct copy *copy);
     /* For the answer to another replica's read (routing/delegation.h, coordinator/commit_waits.h). */
     bool (*has_delegated_lock)(const struct shard *shard, struct partition partition, struct view key);
     bool (*is_key_held)(const struct shard *shard, struct view key);
     /* Begins an OPERATION_UPKEEP on the key, unless one is under way. */
     void (*write_upkeep)(struct shard *shard, struct partition partition, struct view key,
                          struct wall_time reclaims_until);
-    /* Asks for a collection in a format of release 0.2.0 to be converted (upgrade/conversion.h). */
-    void (*convert)(struct shard *shard, struct partition partition, struct view key);
     /* `options.keyspaces` has been replaced. */
     void (*keyspaces_changed)(struct shard *shard);
     /* A record has changed while there is an expiry queue (expiry/expiry_queue.h). */
@@ -269,7 +265,6 @@ struct shard {
     struct notifications *notifications;
     struct expiry_queue *expiry_queue; /* these two are NULL unless expiries are announced */
     struct expiry_announcer *expiry_announcer;
-    struct conversions *conversions;
     struct region_rings *region_rings;
     struct scoped_replies *scoped_replies;
     struct remote_copies *remote_copies;

@@ -3,7 +3,6 @@
 #include "base/mutant.h"
 #include "replica/key_version.h"
 #include "replica/replica.h"
-#include "ring/page.h"
 #include "tracking/expiries.h"
 #include "tracking/transport.h"
 
@@ -253,7 +252,7 @@ static void report_write(struct shard *shard, struct view key, const struct copy
 }
 
 static bool is_under_prefix(const struct shard *shard, struct view key) {
-    return shard->has_prefix_watchers && !page_has_mark(key) && !key_is_internal(key) &&
+    return shard->has_prefix_watchers && !key_is_internal(key) &&
            prefix_table_match(&watchers_of(shard)->prefixes, database_strip(key), NULL) != NULL;
 }
 

@@ -166,7 +166,7 @@ struct transaction {
     uint32_t transfers;                  /* how many it has begun */
 };
 
-/* A transaction that is only a recipe or a conversion counts as one command on its one key. */
+/* A transaction that is only a recipe counts as one command on its one key. */
 bool transaction_decode_message(const struct operation *operation, struct arena *arena,
                                 struct script_message *ret_message);
 /* `keys` is the transaction's list of keys or of questions. Returns the one with that name, which is added if it is
@@ -191,11 +191,6 @@ static inline bool transaction_keys_share_holder(const struct transaction_key *a
 
 static inline bool transaction_is_snapshot(const struct transaction *transaction) {
     return transaction->snapshot.state != SNAPSHOT_NONE;
-}
-
-/* Whether the transaction converts the counters of release 0.2.0 (upgrade/conversion.h). */
-static inline bool transaction_converts(const struct transaction *transaction) {
-    return transaction->operation.kind == OPERATION_CONVERT;
 }
 
 uint32_t transaction_left_ms(const struct shard *shard, const struct transaction *transaction);

@@ -110,14 +110,11 @@ static void ask(struct shard *shard, struct transaction_key *key, bool may_wait)
                                   .may_postpone =
                                       large_writes_may_postpone(shard, &transaction->operation, &transaction->origin),
                                   .token = key->id};
-    const uint8_t read_quorum = transaction_converts(transaction) ? transaction->operation.read_quorum : 0;
     key->state = KEY_ASKED;
     transaction->awaited++;
     const struct operation operation = {
         .kind = OPERATION_LOCK,
         .flags = transaction->operation.flags & (OPERATION_MAY_SKIP_READ | OPERATION_ALLOWS_OOM | OPERATION_FOR_MOVE),
-        .read_quorum = read_quorum,
-        .primary_read_quorum = read_quorum,
         .write_quorum = transaction->operation.write_quorum,
         .key = blob_view(&key->name),
         .deadline_ms = left < period ? left : period,

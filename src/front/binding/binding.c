@@ -12,7 +12,6 @@
 #include "front/state.h"
 #include "front/tracking/port.h"
 #include "front/usage/sessions.h"
-#include "ring/page.h"
 #include "script/function_table.h"
 
 static struct front *front_of(void *self) {
@@ -95,13 +94,12 @@ static void on_users_revoked(void *self) {
     front_send_away(front_of(self));
 }
 
-/* The pages in which release 0.2.0 stored large collections are no keys for clients. */
 static void on_key_events(void *self, struct view records, uint32_t channels) {
     const struct binding *binding = self;
     struct reader reader = reader_of(records);
     struct event_record record;
     while (front_has_subscribers(binding->front) && event_records_next(&reader, &record)) {
-        if (key_event_class(record.event) != 0 && !page_is(record.key)) {
+        if (key_event_class(record.event) != 0) {
             const struct partition partition = ring_partition_of_key(core_cluster(binding->core).ring, record.key);
             front_notify(binding->front, channels, record, core_coordinates(binding->core, partition),
                          scratch_of(self));

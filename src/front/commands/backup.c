@@ -2,7 +2,6 @@
 #include "front/backup_records.h"
 #include "front/commands/commands.h"
 #include "front/threads.h"
-#include "ring/page.h"
 #include "types/fill.h"
 #include "types/recipe.h"
 #include "wire/commit_poll.h"
@@ -189,10 +188,6 @@ void run_gramme_restore(struct call *call) {
     const bool has_elements = call->count == 7 && (call_is(call, 3, VIEW("nx")) || call_is(call, 3, VIEW("replace")));
     if (call->count > 3 && !if_absent && !is_checked && !has_elements) {
         call_syntax_error(call);
-        return;
-    }
-    if (page_is(call->arguments[1])) {
-        call_error(call, VIEW("ERR the record belongs to a paged collection: use `gramme restore` of this release"));
         return;
     }
     if (has_elements) {

@@ -177,8 +177,7 @@ static void copy_to(struct call *call, struct copy copy, uint8_t database) {
     if (copy.target.size > LIMIT_KEY_BYTES) {
         call_limit_error(call, VIEW("ERR the key is longer than 65528 bytes, the limit in databases 1 to 15"));
     } else if (database == 0 && key_has_mark(copy.target)) {
-        call_error(call, VIEW("ERR the key starts with an 8-byte prefix that is reserved for another database; use "
-                              "another key name"));
+        call_error(call, VIEW("ERR the key starts with a reserved prefix; use another key name"));
     } else if (view_equal(call->arguments[1], copy.target)) {
         call_error(call, VIEW("ERR source and destination objects are the same"));
     } else {

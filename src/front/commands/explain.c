@@ -270,7 +270,6 @@ static void write_collection(struct buffer *reply, const struct element_counts *
     resp_write_count_field(reply, VIEW("element-values"),
                            counts->all > counts->in_part ? counts->all : counts->in_part);
     resp_write_count_field(reply, VIEW("element-values-differing"), counts->differing);
-    resp_write_count_field(reply, VIEW("has-pages"), object->is_split ? 1 : 0);
 }
 
 static void write_replica(struct answer *answer, const struct placement_replica *replica, const struct held *held,
@@ -283,7 +282,7 @@ static void write_replica(struct answer *answer, const struct placement_replica 
     struct element_counts counts = count_elements(held, object);
     node_id_to_text(replica->node, node);
     bool has_elements = counts.all + counts.in_part > 0;
-    resp_write_array(reply, (size_t)(has_elements ? 13 : 8) * 2);
+    resp_write_array(reply, (size_t)(has_elements ? 12 : 8) * 2);
     resp_write_text_field(reply, VIEW("node"), view_of(node, NODE_ID_TEXT_SIZE - 1));
     resp_write_text_field(reply, VIEW("address"), replica->address);
     resp_write_text_field(reply, VIEW("role"), replica->is_owner ? VIEW("owner") : VIEW("fallback"));

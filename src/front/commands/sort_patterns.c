@@ -9,7 +9,6 @@
 #include "front/commands/commands.h"
 #include "front/scheduling/computations.h"
 #include "front/transactions/replies.h"
-#include "ring/page.h"
 #include "types/element_cost.h"
 #include "types/list_position.h"
 #include "types/recipe.h"
@@ -83,7 +82,7 @@ static enum read_kind add_read(struct answer *answer, const struct key_pattern *
     const struct view key = database_stored(database, buffer_view(text), answer->arena);
     /* No client can have written such a key, and it must not reach into another database. The part reads the empty
      * name instead, and ignores the result. */
-    const bool is_invalid = key.size > LIMIT_KEY_BYTES || (database == 0 && (page_has_mark(key) || key_has_mark(key)));
+    const bool is_invalid = key.size > LIMIT_KEY_BYTES || (database == 0 && key_has_mark(key));
     write_sized(reads, is_invalid ? VIEW("") : key);
     buffer_clear(text);
     if (pattern->field.size > 0) {

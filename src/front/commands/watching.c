@@ -21,12 +21,6 @@ static void keep_watched(struct answer *answer, bool is_linearizable) {
         answer_count_failure(answer, OUTCOME_REFUSED, VIEW("IOERR the data stored under this key cannot be read"));
         return;
     }
-    if (object_awaits_pages(&object)) { /* a write to a page does not change the root */
-        answer_count_failure(answer, OUTCOME_REFUSED,
-                             VIEW("BUSY this large collection is in the format of release 0.2.0, and can be watched "
-                                  "once it has been converted; retry shortly"));
-        return;
-    }
     struct watched_key watched = {.print = print_of(answer, &object, is_linearizable)};
     if (watched.print != 0 && object.collection != NULL &&
         object.collection->field_expiries.last.ms > answer->wall.ms) {

@@ -31,7 +31,7 @@ bool batch_exceeds_limits(const struct result *result, size_t key_count) {
     if (result->outcome != OUTCOME_REFUSED) {
         return result->outcome == OUTCOME_BUSY && key_count > MANY_LOCKS;
     }
-    return reason_is_limit(result->reason) || result->reason == REASON_BEING_CONVERTED;
+    return reason_is_limit(result->reason);
 }
 
 /* ---- single commands ---- */

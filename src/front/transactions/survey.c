@@ -6,7 +6,6 @@
 #include "front/scripts/reports.h"
 #include "front/access/rights.h"
 #include "ring/database.h"
-#include "ring/page.h"
 #include "ring/slot.h"
 #include "types/type_call.h"
 
@@ -54,9 +53,9 @@ struct survey survey_begin(uint8_t database) {
 static void add_key(const struct call *call, struct survey *survey, struct view name, bool is_read) {
     const uint8_t database = call->session->database;
     const struct view key = database_stored(database, name, call->turn->arena);
-    if (name.size > LIMIT_KEY_BYTES - DATABASE_MARK_BYTES || page_has_mark(name) || key_has_mark(name)) {
+    if (name.size > LIMIT_KEY_BYTES - DATABASE_MARK_BYTES || key_has_mark(name)) {
         survey->has_invalid_key = true;
-        if (key.size > LIMIT_KEY_BYTES || (database == 0 && (page_has_mark(key) || key_has_mark(key)))) {
+        if (key.size > LIMIT_KEY_BYTES || (database == 0 && key_has_mark(key))) {
             return; /* its command will fail */
         }
     }

@@ -5,6 +5,7 @@
  *      enospc       what is written to files finds no space
  *      tables N     what is written to RocksDB's tables fails with errno N; the journal works
  *      only TEXT    files with TEXT in their names find no space, and so does the node's probe for space
+ *      kill N       the process is killed before its Nth write to a WAL segment
  *      full         it says that it has no room
  *      tight        it says that 1 GiB of its 10 GiB is free
  *      free N       it says that N KiB of its 10 GiB are free
@@ -18,6 +19,7 @@
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -67,6 +69,10 @@ static int write_error(int file) {
     read_state(state);
     if (sscanf(state, "tables %d", &number) == 1) {
         return is_table(path) ? number : 0;
+    }
+    static _Atomic int wal_writes;
+    if (sscanf(state, "kill %d", &number) == 1 && strstr(path, ".journal") != NULL && ++wal_writes >= number) {
+        kill(getpid(), SIGKILL);
     }
     if (strncmp(state, "only ", 5) == 0) {
         const char *name = strrchr(path, '/');

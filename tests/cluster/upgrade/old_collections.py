@@ -24,27 +24,15 @@ def fill(kind, key, numbers):
                             ([number] if kind in ("hash", "zset") else []) + [element(number)]])
 
 
-def is_busy(reply):
-    return isinstance(reply, ReplyError) and str(reply).startswith("BUSY")
-
-
-def patiently(node, *commands):
-    """The replies to commands that may be repeated, once none of them is BUSY."""
-    found = []
-
-    def is_served():
-        found[:] = replies(node, [encode(*words) for words in commands], 60)
-        return not any(map(is_busy, found))
-    wait_until(is_served, f"node {node.index} serves {commands[-1][:2]}")
-    return found
+def ask(node, *commands):
+    return replies(node, [encode(*words) for words in commands])
 
 
 def contents(node, key, database=0):
     """The key's type, expiry time and elements."""
     select = ("SELECT", database)
-    patiently(node, select, ("SCARD", key))  # TYPE does not wait for a conversion
-    _, kind, expires = patiently(node, select, ("TYPE", key), ("PEXPIRETIME", key))
-    _, elements = patiently(node, select, (READS[kind][0], key, *READS[kind][1:]))
+    _, kind, expires = ask(node, select, ("TYPE", key), ("PEXPIRETIME", key))
+    _, elements = ask(node, select, (READS[kind][0], key, *READS[kind][1:]))
     assert not isinstance(elements, ReplyError), (key, elements)
     return kind, expires, unordered(READS[kind][0], elements)
 

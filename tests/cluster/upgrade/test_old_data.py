@@ -2,7 +2,7 @@
 
 GRAMME=PROGRAM test_old_data.py --write NAME makes such an archive with another program; data_of() says what it holds.
 protocol-6 was the last build without pages, and the lists of protocol-7 have no runs. The archives of 0.2.0 also have a
-backup of each node. upgrade_from_0_2_0.py has the tests that need the old program itself."""
+backup of each node. test_migration.py has more tests of their pages and counters."""
 
 import contextlib
 import io
@@ -15,7 +15,7 @@ import tempfile
 import time
 
 from harness import BINARY, ROOT, Cluster, ReplyError, encode, replies, run_tests, wait_until
-from upgrade.old_collections import LIVE_KEYS, Histories, is_busy, patiently, reference_node
+from upgrade.old_collections import LIVE_KEYS, Histories, ask, reference_node
 
 FOLDER = os.path.join(ROOT, "tests", "cluster", "old_data")
 SETTINGS = {"exchange-period-ms": 1000, "partitions": 16,
@@ -99,7 +99,7 @@ class Collections:
 
     @staticmethod
     def tell(node, asked):
-        return patiently(node, *asked)
+        return ask(node, *asked)
 
     @classmethod
     def check(cls, node, count=None):
@@ -305,9 +305,15 @@ def stopped_cluster(name, settings, dynamodb=False):
         yield cluster
 
 
+def migrate(cluster):
+    return gramme("migrate", *(node.folder for node in cluster.nodes))
+
+
 def opens_whole(name):
     data = data_of(name)
     with stopped_cluster(name, SETTINGS) as cluster:
+        if name.startswith(("0.2.0", "protocol-7")):
+            migrate(cluster)
         cluster.start()
         for node in cluster.nodes:
             data.check(node)
@@ -341,6 +347,7 @@ def has_counted_hints(node):
 def test_hints_stored_by_0_2_0_are_delivered():
     with stopped_cluster("0.2.0.tar.xz", SETTINGS) as cluster:
         *holders, absent = cluster.nodes
+        migrate(cluster)
         for node in holders:
             node.start()
         wait_until(lambda: all(map(has_counted_hints, holders)), "the hints are counted")
@@ -349,21 +356,6 @@ def test_hints_stored_by_0_2_0_are_delivered():
         absent.start()
         wait_until(lambda: total(holders, "gramme_hints_held") == 0, "no hint is left")
         assert total(holders, "gramme_hints_delivered") >= held
-
-
-def test_pages_wait_for_an_absent_member_and_small_collections_do_not():
-    with stopped_cluster("0.2.0-histories.tar.xz", SETTINGS) as cluster:
-        *present, absent = cluster.nodes
-        for node in present:
-            node.start()
-        wait_until(lambda: all(map(has_counted_hints, present)), "the nodes have started")
-        asked = [encode("HGET", "only counters", "hits"), encode("GET", "string"), encode("TYPE", "queue")]
-        wait_until(lambda: replies(present[0], asked) == [b"42", b"replaced", "list"], "other keys are served")
-        refused = replies(present[1], [encode("LLEN", "queue"), encode("RPUSH", "queue", "a"), encode("DEL", "queue")])
-        assert all(map(is_busy, refused)), refused
-        absent.start()
-        cluster.wait_ready()
-        Histories.check(absent)
 
 
 def test_backups_made_by_0_2_0_are_converted():
@@ -378,7 +370,6 @@ def test_backups_made_by_0_2_0_are_converted():
                 gramme("restore", *paths, "--into", address)
                 data_of(name).check(cluster.nodes[1])
             data_of(name).grow(cluster.nodes[2])
-            assert total(cluster.nodes, "gramme_collections_converted") == 0, "the cluster got no old format"
 
 
 def test_a_backup_with_pages_but_no_root_restores_their_elements():

@@ -191,9 +191,8 @@ static void a_total_that_a_second_round_removed_counts_only_in_a_concurrent_incr
     (void)acknowledge(run, OP_FIELD_ADD);
     (void)acknowledge(run, OP_FIELD_ADD);
     const struct causes del = {{acknowledge(run, OP_DELETE)}, 1};
-    struct increment increments[] = {
-        {.write = &stored, .id = 1, .field = FIELDS_SET, .dot = {1, 1}, .time = {1}, .is_in_part = true},
-        {.write = &stored, .id = 2, .field = FIELDS_SET, .dot = {1, 2}, .time = {2}, .is_in_part = true}};
+    struct increment increments[] = {{.write = &stored, .id = 1, .field = FIELDS_SET, .dot = {1, 1}, .time = {1}},
+                                     {.write = &stored, .id = 2, .field = FIELDS_SET, .dot = {1, 2}, .time = {2}}};
     struct reset_record rounds[] = {
         {.write = &round, .field = ANY_ELEMENT, .increment_count = 1, .causes = del},
         {.write = &round, .field = ANY_ELEMENT, .increment_count = 1, .causes = del, .part_dots = first_increment}};

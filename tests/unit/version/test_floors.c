@@ -51,28 +51,10 @@ static void they_come_back_from_bytes(void **state) {
     buffer_release(&bytes);
 }
 
-static void a_page_has_the_floor_of_its_root(void **state) {
-    (void)state;
-    struct arena arena = {0};
-    struct floors floors;
-    for (uint8_t database = 0; database < DATABASE_COUNT; database++) {
-        floors.of[database] = at(100u + database);
-    }
-    for (uint8_t database = 0; database < DATABASE_COUNT; database++) {
-        struct view root = database_stored(database, VIEW("visits"), &arena);
-        for (uint32_t digits = 0; digits <= PAGE_DIGITS_MOST; digits++) {
-            struct view page = page_name(root, page_place_at(UINT64_MAX, digits), &arena);
-            assert_int_equal(floors_of_key(&floors, page).value, 100 + database);
-        }
-    }
-    arena_release(&arena);
-}
-
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_rises_by_itself_in_any_order),
         cmocka_unit_test(they_come_back_from_bytes),
-        cmocka_unit_test(a_page_has_the_floor_of_its_root),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -46,7 +46,6 @@ static const struct example {
      {2, BIT(16) | BIT(18) | BIT(24), 1, 0, 0}},
     {{.kind = OPERATION_LOCK, .flags = OPERATION_MAY_SKIP_READ, .lock = {6, 300, true}},
      {2, BIT(17) | BIT(21), 1, 6, 300}},
-    {{.kind = OPERATION_CONVERT, .transaction.on_keys = true}, {2, BIT(18) | BIT(26), 0, 0, 0}},
     {{.kind = OPERATION_INSTALL, .update.backdated_to = 8}, {2, BIT(5) | BIT(29), 0, 8, 0}},
     {{.kind = OPERATION_EXPIRE, .ttl_conditions = TTL_IF_NONE | TTL_IF_EARLIER, .expires_at_ms = 5},
      {3, BIT(7) | BIT(10), 0, 0, 5}},

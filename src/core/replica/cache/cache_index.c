@@ -2,7 +2,6 @@
 
 #include "base/mutant.h"
 #include "replica/cache/cache_usage.h"
-#include "ring/page.h"
 #include "shared/shard_state.h"
 
 enum { NODES_DELETED_AT_ONCE = 4096 };
@@ -376,7 +375,7 @@ static struct cache_entry *add_entry(struct shard *shard, const struct key_budge
  */
 void cache_index_stored(struct shard *shard, struct view key, const struct object *object, size_t record_bytes) {
     const struct key_budget *budget = cache_index_budget_of(shard, key);
-    if (budget == NULL || page_is(key)) {
+    if (budget == NULL) {
         return;
     }
     struct key_life life = object_life(object);

@@ -172,12 +172,8 @@ struct part_merge {
 
 static void merge_parts(struct part_merge *merge, const struct object *copy, struct part_env *env,
                         struct arena *arena) {
-    /* One side may have missed that the collection was split, and must not take the root's elements for all. */
-    struct object ours = *copy;
-    ours.is_split = !object_is_absent(&ours) && (ours.is_split || merge->theirs.is_split);
-    merge->theirs.is_split = ours.is_split || merge->theirs.is_split;
     const bool is_valid = part_as_update(&merge->theirs, arena, &merge->update);
-    merge->set = is_valid ? part_open(&ours, env, arena) : NULL;
+    merge->set = is_valid ? part_open(copy, env, arena) : NULL;
     if (merge->set == NULL) {
         return;
     }
@@ -186,7 +182,7 @@ static void merge_parts(struct part_merge *merge, const struct object *copy, str
     }
     merge->result = orset_merge(merge->set, &merge->update, (struct view){0});
     if (part_is_complete(merge->set, env)) {
-        merge->merged = part_commit(&ours, merge->set);
+        merge->merged = part_commit(copy, merge->set);
     }
 }
 
@@ -252,9 +248,7 @@ static enum storage_status finish_merge(struct collection_access *access, const 
     if (status != STORAGE_FOUND) {
         return status;
     }
-    struct object theirs = *incoming;
-    theirs.is_split = merge->theirs.is_split;
-    theirs = object_without_tree_values(&theirs, arena);
+    const struct object theirs = object_without_tree_values(incoming, arena);
     own.mark = object_is_absent(&copy->object) ? incoming->mark : own.mark;
     own.lifetime = object_is_absent(&copy->object) ? incoming->lifetime : own.lifetime;
     ret_merge->object =

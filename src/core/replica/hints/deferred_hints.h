@@ -19,8 +19,7 @@ struct deferred_hints {
 };
 
 /* For a put that would add data. Returns whether it is a hint that must get ANSWER_DEFERRED. */
-bool deferred_hints_add(struct shard *shard, const struct source *source, const struct message_put *put,
-                        const struct object *stored, const struct object *hint);
+bool deferred_hints_add(struct shard *shard, const struct source *source, const struct message_put *put);
 /* Whether a hint of the key may have moved to that epoch or a later one. */
 bool deferred_hints_have(const struct shard *shard, struct view key, uint64_t epoch);
 

@@ -245,7 +245,7 @@ void transaction_commit_plan(struct shard *shard, struct transaction *transactio
     /* A single key that has a record only because it publishes is faster without a batch. */
     commit->is_one_slot = changed.fit_one_batch && !(publishes && changed.count == 1);
     commit->needs_witness = transaction_attempted_operation(transaction) != NULL;
-    const bool needs_record = !commit->is_one_slot || publishes || transaction_converts(transaction);
+    const bool needs_record = !commit->is_one_slot || publishes;
     commit->is_record_spare = !needs_record && wants_spare_record(shard, changed.first);
     if (needs_record || commit->is_record_spare) {
         commit->redo = redo_new(shard, commit->label, transaction->operation.write_quorum);

@@ -471,7 +471,7 @@ void execution_begin(struct shard *shard, struct execution *execution, const str
     run_events_begin(&execution->events, shard->notify_flags);
 }
 
-/* A transaction that is only a recipe or a conversion needs no program. */
+/* A transaction that is only a recipe needs no program. */
 static void run_lone_operation(struct execution *execution) {
     execution_allow_transfer(execution);
     struct result result = execution_apply(execution, execution->run.job.operation);

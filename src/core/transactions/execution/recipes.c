@@ -302,9 +302,6 @@ struct result execution_run_recipe(struct execution *execution, const struct ope
     bool is_readable = recipe.source_count == 0 ||
                        transfer_sources_seem_readable(shard, &recipe, part_count(sources[0]->copy.object.collection));
     bool may_transfer = is_alone && transfer_is_possible(shard, operation->key);
-    for (size_t i = 0; i < recipe.source_count; i++) { /* a transfer reads only the collection part */
-        may_transfer = may_transfer && !object_has_element_counters(&sources[i]->copy.object);
-    }
     const struct recipe_budget small = {.cost_max = 2 * shard->options.tree_step_bytes,
                                         .written_max = RECIPE_ONE_STEP_ELEMENTS_MAX};
     struct recipe_budget budget = may_transfer && is_readable ? small : one_step_budget(shard);

@@ -74,12 +74,12 @@ void snapshot_read_key(struct shard *shard, struct transaction_key *key) {
     router_route(shard, &read, &origin);
 }
 
-/* Only a lock converts old formats, and reserves memory for large values. */
+/* Only a lock prepares collections, and reserves memory for large values. */
 static bool is_usable(struct shard *shard, const struct transaction_key *key, struct view bytes) {
     struct object object;
     return !large_writes_is_large(shard, bytes.size) &&
            shard->transactions->snapshot_bytes < shard->load.budget.locked_bytes &&
-           (bytes.size == 0 || (object_decode(bytes, &shard->scratch, &object) && !object.is_split &&
+           (bytes.size == 0 || (object_decode(bytes, &shard->scratch, &object) &&
                                 !collections_need_preparing(shard, blob_view(&key->name), &object)));
 }
 

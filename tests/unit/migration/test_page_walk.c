@@ -1,7 +1,8 @@
 /* Random histories are stored in pages as release 0.2.0 stored them, converted, and compared with a plain array. */
-#include "orset/page_walk.h"
+#include "migration/page_walk.h"
 
 #include "base/rng.h"
+#include "migration/elements.h"
 #include "orset/merge.h"
 #include "orset/part.h"
 #include "orset/read.h"
@@ -190,7 +191,7 @@ static void merge_update(struct world *world, struct object *root, const struct 
 
 /* Stops after each update with that chance, and then may have failed to store it. */
 static void attempt(struct world *world, struct object *root, uint32_t stops_per_million) {
-    const struct object start = *root;
+    const struct object start = world->pages[0].record;
     struct page_walk *walk = page_walk_begin(&start, world->now, 1 + rng_below(&world->rng, 600));
     for (bool goes_on = true; goes_on;) {
         enum page_walk_state state = page_walk_advance(walk);
@@ -203,7 +204,7 @@ static void attempt(struct world *world, struct object *root, uint32_t stops_per
         goes_on = state == PAGE_WALK_READS || !rng_chance(&world->rng, stops_per_million);
         if (state != PAGE_WALK_READS && (goes_on || rng_below(&world->rng, 2) == 0)) {
             merge_update(world, root, page_walk_update(walk));
-            assert_true(object_awaits_pages(root) == (state == PAGE_WALK_UPDATE));
+            assert_true(page_walk_has_ended(root->collection) == (state == PAGE_WALK_LAST_UPDATE));
         }
         goes_on = goes_on && state != PAGE_WALK_LAST_UPDATE;
     }
@@ -212,8 +213,11 @@ static void attempt(struct world *world, struct object *root, uint32_t stops_per
 
 static struct object convert(struct world *world, uint32_t stops_per_million) {
     struct object root = world->pages[0].record;
-    while (object_awaits_pages(&root)) {
-        attempt(world, &root, stops_per_million);
+    root.value_count = 0; /* the walk converts the root's elements, so opening the part must not */
+    root.context = context_empty();
+    attempt(world, &root, stops_per_million);
+    if (root.collection == NULL || !page_walk_has_ended(root.collection)) {
+        attempt(world, &root, 0);
     }
     return root;
 }
@@ -251,6 +255,28 @@ static void test_any_history_converts_to_the_same_state_however_often_it_is_inte
             fail_msg("seed %" PRIu64 ": the interrupted conversion differs", seed);
         }
         (void)assert_converts_to_reference(world, &resumed);
+        world_free(world);
+    }
+}
+
+/* ---- counters without pages ---- */
+
+static void test_counters_become_totals_that_count_once(void **state) {
+    (void)state;
+    for (uint64_t seed = 1; seed <= 60; seed++) {
+        struct world *world = world_new(seed);
+        for (int i = 0; i < WRITES; i++) {
+            const int name = (int)rng_below(&world->rng, NAMES);
+            const enum element_verb verbs[] = {ELEMENT_ADD, ELEMENT_ADD, ELEMENT_SET,
+                                               world->exists[name] ? ELEMENT_REMOVE : ELEMENT_ADD};
+            (void)write_at(world, name, 0, verbs[rng_below(&world->rng, 4)], (int64_t)rng_below(&world->rng, 99) - 40);
+        }
+        struct object root = world->pages[0].record;
+        const struct update counters = old_counters_as_update(&root, world->now, &world->arena);
+        const struct update again = old_counters_as_update(&root, (struct wall_time){world->now.ms + 1}, &world->arena);
+        merge_update(world, &root, &counters);
+        merge_update(world, &root, &again);
+        (void)assert_converts_to_reference(world, &root);
         world_free(world);
     }
 }
@@ -334,6 +360,7 @@ static void test_a_deletion_of_the_root_alone_spares_the_pages(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_counters_become_totals_that_count_once),
         cmocka_unit_test(test_any_history_converts_to_the_same_state_however_often_it_is_interrupted),
         cmocka_unit_test(test_the_ttl_of_the_root_applies_to_all_pages),
         cmocka_unit_test(test_a_page_outlives_its_own_ttl_if_the_root_was_renewed_in_time),

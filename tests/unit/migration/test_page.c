@@ -1,4 +1,4 @@
-#include "ring/page.h"
+#include "migration/page.h"
 
 #include "base/rng.h"
 #include "ring/database.h"
@@ -80,24 +80,6 @@ static void a_root_is_at_its_own_place(void **state) {
     }
     assert_false(page_is(page_presence()));
     arena_release(&arena);
-}
-
-static void check_belongings(struct view root, struct page_place place, struct view page, void *context) {
-    (void)place;
-    assert_int_equal(slot_of_key(page).value, slot_of_key(root).value);
-    assert_ptr_equal(keyspace_of_key(context, page), keyspace_of_key(context, root));
-}
-
-static void a_page_has_slot_and_keyspace_of_its_root(void **state) {
-    (void)state;
-    struct keyspace_table table;
-    struct keyspace cart = {.prefix = "cart:", .prefix_bytes = 5, .read_quorum = 1, .write_quorum = 1};
-    struct keyspace tagged = {.prefix = "{cart", .prefix_bytes = 5, .read_quorum = 1, .write_quorum = 1};
-    keyspace_table_init(&table);
-    for_each_page(check_belongings, &table);
-    assert_true(keyspace_table_add(&table, &cart) && keyspace_table_add(&table, &tagged));
-    assert_ptr_equal(keyspace_of_key(&table, VIEW("{cart}:7")), &table.keyspaces[2]);
-    for_each_page(check_belongings, &table);
 }
 
 /* ---- places ---- */
@@ -230,7 +212,6 @@ int main(void) {
         cmocka_unit_test(the_items_of_a_run_share_their_first_five_digits),
         cmocka_unit_test(a_name_leads_back_to_its_root_and_place),
         cmocka_unit_test(a_root_is_at_its_own_place),
-        cmocka_unit_test(a_page_has_slot_and_keyspace_of_its_root),
         cmocka_unit_test(a_place_contains_the_hashes_from_its_own_to_its_end),
         cmocka_unit_test(each_hash_of_a_place_is_in_one_of_those_below),
         cmocka_unit_test(behind_the_last_place_there_is_none),

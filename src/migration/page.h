@@ -1,5 +1,5 @@
-/* The names of pages, a storage format of release 0.2.0. This release never creates pages. It replicates those that an
- * older node has written, and converts them (orset/page_walk.h).
+/* The names of pages, a storage format of release 0.2.0. Only a migration and a restore read pages
+ * (migration/page_walk.h).
  *
  * Release 0.2.0 split a collection of more than 128 KiB into a hash trie. Each node of the trie is a page: a hidden key
  * that holds an ordinary small collection. A page's name consists of a mark, the leading digits that the hashes of its
@@ -13,13 +13,14 @@
  *
  * List items that were pushed one after another form a run. Their names are 8 bytes of their own, the mark, and 8 bytes
  * that identify the run. The first five digits of their hashes depend only on the run, so that they share a page. */
-#ifndef GRAMME_RING_PAGE_H
-#define GRAMME_RING_PAGE_H
+#ifndef GRAMME_MIGRATION_PAGE_H
+#define GRAMME_MIGRATION_PAGE_H
 
 #include "base/arena.h"
 #include "base/view.h"
+#include "ring/database.h"
 
-enum { PAGE_MARK_BYTES = 7, PAGE_DIGITS_MOST = 16, PAGE_CHILDREN = 16 };
+enum { PAGE_MARK_BYTES = RETIRED_MARK_BYTES, PAGE_DIGITS_MOST = 16, PAGE_CHILDREN = 16 };
 
 /* A node of the trie: the first `digits` hexadecimal digits of a hash, followed by zeros. The root has no digits. */
 struct page_place {
@@ -44,8 +45,6 @@ struct view page_presence(void);
 /* Splits a page's key into its root and its place. Any other key is its own root, at depth 0. */
 struct view page_root(struct view key, struct page_place *ret_place);
 bool page_is(struct view key);
-/* Whether the key begins with the mark. Clients may not use such a key, even if it is not a valid page name. */
-bool page_has_mark(struct view key);
 /* page_root() without the place. */
 static inline struct view page_owner(struct view key) {
     struct page_place place;

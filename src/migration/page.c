@@ -1,17 +1,14 @@
-#include "ring/page.h"
+#include "migration/page.h"
 
 #include "base/ensure.h"
 #include "base/hash.h"
-
-/* Random bytes. The first one occurs in no UTF-8 text, and none is a brace, which would start a hash tag. */
-static const uint8_t mark[PAGE_MARK_BYTES] = {0xfc, 0x91, 0x3e, 0xd7, 0x08, 0xb5, 0x62};
 
 enum { HASH_SEED = 0x5eed, HASH_BITS = 64, DIGIT_BITS = 4, RUN_DIGITS = 5 };
 enum { RUN_OFFSET = 8, RUN_BYTES = PAGE_MARK_BYTES + 8 };
 
 uint64_t page_hash(struct view element) {
     uint64_t hash = hash64(element, HASH_SEED);
-    if (element.size != RUN_OFFSET + RUN_BYTES || memcmp(element.data + RUN_OFFSET, mark, sizeof(mark)) != 0) {
+    if (element.size != RUN_OFFSET + RUN_BYTES || !key_has_retired_mark(view_slice(element, RUN_OFFSET, RUN_BYTES))) {
         return hash;
     }
     uint64_t of_run = hash64(view_slice(element, RUN_OFFSET, RUN_BYTES), HASH_SEED);
@@ -43,7 +40,7 @@ static size_t place_bytes(uint32_t digits) {
 }
 
 struct view page_presence(void) {
-    return view_of(mark, sizeof(mark));
+    return retired_key_mark();
 }
 
 struct view page_name(struct view root, struct page_place place, struct arena *arena) {
@@ -53,7 +50,7 @@ struct view page_name(struct view root, struct page_place place, struct arena *a
     ENSURE(place.digits <= PAGE_DIGITS_MOST && !page_is(root));
     size_t size = PAGE_MARK_BYTES + 1 + place_bytes(place.digits);
     uint8_t *name = arena_take(arena, size + root.size);
-    memcpy(name, mark, sizeof(mark));
+    view_store(name, retired_key_mark());
     name[PAGE_MARK_BYTES] = (uint8_t)place.digits;
     for (size_t index = 0; index < place_bytes(place.digits); index++) {
         name[PAGE_MARK_BYTES + 1 + index] = (uint8_t)(place.hash >> (HASH_BITS - 8 * (index + 1)));
@@ -62,13 +59,9 @@ struct view page_name(struct view root, struct page_place place, struct arena *a
     return view_of(name, size + root.size);
 }
 
-bool page_has_mark(struct view key) {
-    return key.size >= PAGE_MARK_BYTES && key.data[0] == mark[0] && memcmp(key.data, mark, sizeof(mark)) == 0;
-}
-
 struct view page_root(struct view key, struct page_place *ret_place) {
     *ret_place = (struct page_place){0, 0};
-    uint32_t digits = page_has_mark(key) && key.size > PAGE_MARK_BYTES ? key.data[PAGE_MARK_BYTES] : 0;
+    uint32_t digits = key_has_retired_mark(key) && key.size > PAGE_MARK_BYTES ? key.data[PAGE_MARK_BYTES] : 0;
     size_t head = PAGE_MARK_BYTES + 1 + place_bytes(digits);
     if (digits == 0 || digits > PAGE_DIGITS_MOST || key.size < head) {
         return key;
@@ -86,6 +79,5 @@ struct view page_root(struct view key, struct page_place *ret_place) {
 
 bool page_is(struct view key) {
     struct page_place place;
-    bool may_be = key.size > PAGE_MARK_BYTES && key.data[0] == mark[0];
-    return may_be && page_root(key, &place).size < key.size;
+    return page_root(key, &place).size < key.size;
 }

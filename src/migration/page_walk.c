@@ -1,16 +1,18 @@
-#include "orset/page_walk.h"
+#include "migration/page_walk.h"
 
 #include "base/heap.h"
-#include "base/mutant.h"
 #include "base/sort.h"
+#include "migration/elements.h"
 #include "orset/part_values.h"
-#include "version/counter.h"
 #include "version/element.h"
 
 /* The first bits of an element's hash choose a bucket of dots, with one for each sibling. Elements may share a dot,
  * because an update always has whole buckets. */
 enum { BUCKET_BITS = 24, BUCKET_SHIFT = 64 - BUCKET_BITS, BUCKETS = 1 << BUCKET_BITS, DOTS_PER_BUCKET = 64 };
 enum { ELEMENT_OVERHEAD_BYTES = 64 };
+
+/* The last update has this dot. */
+#define PAGE_WALK_END ((struct dot){UINT64_C(0x7061676573000001), 1})
 
 /* A split page, and the records of its children. */
 struct level {
@@ -77,16 +79,6 @@ static uint64_t actor_of_root(const struct object *root) {
     return actor | 1;
 }
 
-static uint64_t count_converted_buckets(const struct object *root, uint64_t actor, struct arena *arena) {
-    struct orset_header header;
-    if (root->collection == NULL || !orset_header_decode(root->collection->bytes, arena, &header)) {
-        return 0;
-    }
-    const struct dot_run *run = dot_set_find(header.state.context, actor);
-    uint64_t buckets = run != NULL && run->first == 1 ? run->last / DOTS_PER_BUCKET : 0;
-    return buckets < BUCKETS ? buckets : BUCKETS;
-}
-
 struct page_walk *page_walk_begin(const struct object *root, struct wall_time now, size_t update_bytes) {
     ENSURE(root->is_split);
     struct page_walk *walk = heap_take_zeroed(sizeof(*walk));
@@ -96,8 +88,6 @@ struct page_walk *page_walk_begin(const struct object *root, struct wall_time no
     walk->now = now;
     walk->update_bytes = update_bytes;
     walk->actor = actor_of_root(&top->page);
-    walk->first_bucket = count_converted_buckets(&top->page, walk->actor, &top->arena);
-    walk->end_bucket = walk->first_bucket;
     top->page.collection = NULL;
     survey_root(walk, &top->page);
     return walk;
@@ -134,7 +124,7 @@ static struct object page_merge_ancestor(const struct object *page, struct page_
     share.value_count = 0;
     share.is_split = false;
     share.collection = NULL;
-    for (uint32_t i = 0; i < ancestor->value_count && !MUTANT(PAGE_WITHOUT_ANCESTORS); i++) {
+    for (uint32_t i = 0; i < ancestor->value_count; i++) {
         if (belongs_to(&ancestor->values[i], place) || is_in_every_page(ancestor, &ancestor->values[i])) {
             values = arena_grow(arena, values, share.value_count, sizeof(*values));
             values[share.value_count++] = ancestor->values[i];
@@ -158,45 +148,30 @@ static struct value with_current_ttl(const struct page_walk *walk, const struct 
 
 /* ---- elements to cells ---- */
 
-struct keyed_value {
-    struct view key;
-    struct value value;
-};
-
-static int compare_keyed_values(const void *a, const void *b) {
-    return view_compare(((const struct keyed_value *)a)->key, ((const struct keyed_value *)b)->key);
-}
-
-/* The values are all those of one element. If some are counters, one version stands for all of them. */
-static struct cell cell_of_values(struct page_walk *walk, const struct object *page, const struct keyed_value *values,
-                                  uint32_t count) {
+/* If some of the element's values are counters, one version stands for all of them. */
+static struct cell cell_of_element(struct page_walk *walk, const struct object *page,
+                                   const struct old_element *element) {
     struct arena *arena = &walk->update_arena;
-    struct version *versions = ARENA_ARRAY(arena, struct version, count + 1);
-    struct view name = element_key_name(values[0].key);
+    struct version *versions = ARENA_ARRAY(arena, struct version, element->count + 1);
+    struct view name = element_key_name(element->key);
     struct dot first = {walk->actor, (page_hash(name) >> BUCKET_SHIFT) * DOTS_PER_BUCKET + 1};
-    struct version total = {.role = VERSION_HIDDEN};
-    struct element_sum sum = {0};
     struct cell cell = {versions, 0};
-    for (uint32_t i = 0; i < count; i++) {
-        struct version version = version_of_value(&values[i].value, walk->ttl);
-        version.dot = (struct dot){first.actor, first.n + cell.count};
-        if (value_is_counter(&values[i].value)) {
-            element_sum_take(&sum, page, &values[i].value);
-            total = version.time.value > total.time.value ? version : total;
-        } else if (cell.count < DOTS_PER_BUCKET) {
+    for (uint32_t i = 0; i < element->count; i++) {
+        if (!value_is_counter(&element->values[i]) && cell.count < DOTS_PER_BUCKET) {
+            struct version version = version_of_value(&element->values[i], walk->ttl);
+            version.dot = (struct dot){first.actor, first.n + cell.count};
             version.bytes = arena_copy(arena, version.bytes);
             versions[cell.count++] = version;
         }
     }
-    if (total.role == VERSION_HIDDEN) {
+    struct version total;
+    if (!old_element_total(element, page, walk->ttl, &total)) {
         return cell;
     }
     struct shown_element shown;
-    total.role = VERSION_TOTAL;
-    total.amount = element_sum_on(&sum, (struct fixed){0});
-    total.dot.n = first.n + cell.count;
+    total.dot = (struct dot){first.actor, first.n + cell.count};
     versions[cell.count++] = total;
-    (void)cell_show(cell, element_key_kind(values[0].key), name, arena, &shown);
+    (void)cell_show(cell, element_key_kind(element->key), name, arena, &shown);
     versions[0] = (struct version){
         .dot = first, .time = shown.time, .born = total.born, .role = VERSION_VALUE, .bytes = shown.bytes};
     return (struct cell){versions, 1};
@@ -216,21 +191,18 @@ static void add_entry(struct page_walk *walk, struct view key, struct cell cell)
 
 static void convert_leaf(struct page_walk *walk, const struct object *page, struct page_place place,
                          struct arena *arena) {
-    struct keyed_value *values = ARENA_ARRAY(arena, struct keyed_value, page->value_count);
+    struct value *values = ARENA_ARRAY(arena, struct value, page->value_count);
     uint32_t count = 0;
     for (uint32_t i = 0; i < page->value_count; i++) {
         const struct value value = with_current_ttl(walk, &page->values[i]);
         if (belongs_to(&value, place) && value_is_live_in(&value, walk->ttl, walk->now) &&
             value.time.value > walk->replaced_at.value) {
-            values[count++] = (struct keyed_value){element_key(value_kind(&value), element_name(&value), arena), value};
+            values[count++] = value;
         }
     }
-    values = sort_stable(values, count, sizeof(*values), compare_keyed_values, arena);
-    for (uint32_t first = 0, end = 0; first < count; first = end) {
-        while (end < count && view_equal(values[end].key, values[first].key)) {
-            end++;
-        }
-        add_entry(walk, values[first].key, cell_of_values(walk, page, &values[first], end - first));
+    const struct old_element *elements = old_elements_group(values, count, arena, &count);
+    for (uint32_t i = 0; i < count; i++) {
+        add_entry(walk, elements[i].key, cell_of_element(walk, page, &elements[i]));
     }
 }
 
@@ -293,9 +265,6 @@ static bool visit_child(struct page_walk *walk, struct level *parent) {
     uint32_t digit = parent->next_child++;
     struct page_place place = page_place_below(parent->place, digit);
     uint64_t end_bucket = bucket_after(place);
-    if (end_bucket != 0 && end_bucket <= walk->end_bucket) {
-        return false; /* an earlier attempt has converted it */
-    }
     struct level *level = &walk->levels[walk->depth];
     arena_reset(&level->arena);
     *level = (struct level){.arena = level->arena, .place = place};
@@ -344,15 +313,13 @@ const struct update *page_walk_update(const struct page_walk *walk) {
     return &walk->update;
 }
 
-bool page_walk_is_merged_into(const struct page_walk *walk, const struct object *root, struct arena *arena) {
-    return count_converted_buckets(root, walk->actor, arena) == BUCKETS;
-}
-
-struct object page_walk_bare_root(const struct page_walk *walk, struct arena *arena) {
-    struct object root = object_without_values(&walk->levels[0].page, value_is_element, arena);
-    root.is_split = false;
-    root.floor = (struct hybrid_time){0};
-    return root;
+bool page_walk_has_ended(const struct collection_part *part) {
+    struct arena arena = {0};
+    struct orset_header header;
+    const bool has_ended = part->form == PART_HEADER && orset_header_decode(part->bytes, &arena, &header) &&
+                           dot_set_has(header.state.context, PAGE_WALK_END);
+    arena_release(&arena);
+    return has_ended;
 }
 
 /* ---- orphans ---- */
@@ -365,13 +332,12 @@ struct view page_parent(struct view page, struct arena *arena) {
 }
 
 /* An object cannot be stored without an event, so an absent record gets one that covers nothing. */
-struct object page_as_split(const struct object *record, struct hybrid_time written, struct arena *arena) {
+struct object page_as_split(const struct object *record, struct arena *arena) {
     const struct dot placeholder = {UINT64_C(0x7061676573000003), 1};
     struct object split = *record;
     if (context_is_empty(&split.context)) {
         split.context = context_add(&split.context, placeholder, arena);
     }
-    split.context.greatest = written.value > split.context.greatest.value ? written : split.context.greatest;
     split.is_split = true;
     return split;
 }
