@@ -2,8 +2,8 @@
  * `backup-max-age`.
  *
  * A record is a setting whose name is "last-backup TIME" or "last-archive TIME", in Unix milliseconds, and whose value
- * is empty. A restore sets each shared setting that has a value, so it carries no record
- * into another cluster. "last-archive 0" says that uploads were tried, and that none has succeeded. */
+ * is empty. A restore sets each shared setting that has a value, so it carries no record into another cluster.
+ * "last-archive 0" says that uploads were tried, and that none has succeeded. */
 #ifndef GRAMME_FRONT_BACKUP_RECORDS_H
 #define GRAMME_FRONT_BACKUP_RECORDS_H
 

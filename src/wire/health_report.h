@@ -1,5 +1,5 @@
-/* What a node has found out about its own health. The report is the last part of the node's gossip record.
- * Every change is gossiped, so the values must be coarse. */
+/* What a node has found out about its own health. The report is the last part of the node's gossip record. Every change
+ * is gossiped, so the values must be coarse. */
 #ifndef GRAMME_WIRE_HEALTH_REPORT_H
 #define GRAMME_WIRE_HEALTH_REPORT_H
 

@@ -1,5 +1,5 @@
-/* The findings (wire/finding.h) that a member gossips as single bits. Apart
- * from notes and lost data, they make it unsafe to stop another node, so `wait-healthy` waits for them to clear. */
+/* The findings (wire/finding.h) that a member gossips as single bits. Apart from notes and lost data, they make it
+ * unsafe to stop another node, so `wait-healthy` waits for them to clear. */
 #ifndef GRAMME_WIRE_TROUBLES_H
 #define GRAMME_WIRE_TROUBLES_H
 

@@ -2,8 +2,8 @@
  * their reserves, and a copy stays within the room of its replicas.
  *
  * A member reports on each connection when it comes up and after every notable change, and repeats the report a few
- * times in case it was lost. Its level stays while it is unreachable, because a restart frees no space.
- * No safety rule relies on a report's being up to date. */
+ * times in case it was lost. Its level stays while it is unreachable, because a restart frees no space. No safety rule
+ * relies on a report's being up to date. */
 #ifndef GRAMME_CORE_LINKS_MEMBER_SPACE_H
 #define GRAMME_CORE_LINKS_MEMBER_SPACE_H
 

@@ -12,10 +12,10 @@
  * over that tombstone (version/freed.h). Every renewal carries the value, so it brings the bytes back.
  *
  * The renewal of a collection carries no elements, so a collection needs a *proof* that no renewal was acknowledged. A
- * member *vouches* if it has no copy with a longer or newer
- * TTL, and no pending write of the key. The proof holds if all members vouch; in a move, a former replica's copy is
- * like a hint. If the ring is at rest, one member of each region may fail to vouch, provided that W is at least 2 and
- * the collection was first written after every voter's last incident:
+ * member *vouches* if it has no copy with a longer or newer TTL, and no pending write of the key. The proof holds if
+ * all members vouch; in a move, a former replica's copy is like a hint. If the ring is at rest, one member of each
+ * region may fail to vouch, provided that W is at least 2 and the collection was first written after every voter's last
+ * incident:
  *
  * - A renewal is later than that write, so it is still on two members (shared/incidents.h). No command that takes a W
  *   of its own can renew a collection.

@@ -158,7 +158,7 @@ def test_a_folder_and_its_backups_have_the_newest_format_from_the_start():
             node.start()
             cluster.wait_ready()
             assert numbers_of(node, "log") == list(range(1, 501))
-        assert manifest_format(back_up(cluster, folder, "after")[0]) == "gramme-backup 2"
+        assert manifest_format(back_up(cluster, folder, "after")[0]) == "gramme-backup 5"
         wait_until(lambda: ask(node, "DBSIZE") == 3, "tree nodes do not count as keys")
         assert sorted(ask(node, "KEYS", "*")) == [b"hash", b"log", b"string"]
         assert node.info("keyspace")["db0"].startswith("keys=3,")

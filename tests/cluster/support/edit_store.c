@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { FAMILIES_MOST = 8, PLACE_BYTES = 10, FIRST_NODE_BYTE = 0x40 };
+enum { FAMILIES_MOST = 16, PLACE_BYTES = 10, FIRST_NODE_BYTE = 0x40 };
 
 static void check(const char *error) {
     if (error != NULL) {
