@@ -19,7 +19,7 @@ static void state_of(struct cluster_state *state, const char *staged) {
     char text[2048];
     struct address address = address_default();
     (void)snprintf(text, sizeof(text),
-                   "{\"version\":2,\"partitions\":64,\"replicas\":2,\"settled\":true,\"phase\":\"rest\","
+                   "{\"version\":2,\"partitions\":64,\"replicas-at-birth\":2,\"settled\":true,\"phase\":\"rest\","
                    "\"members\":[{\"id\":\"" ID1 "\",\"client\":\"a:1\",\"reachable\":true},"
                    "{\"id\":\"" ID2 "\",\"client\":\"a:2\"}],"
                    "\"waiting\":[{\"id\":\"" ID3 "\",\"client\":\"a:3\"}],\"staged\":[%s]}",
