@@ -3,8 +3,7 @@
  * suspect (sim/clients/client_transactions.c). At the end of the run a suspect is a violation, unless it or an
  * operation that overlapped it ran in a window.
  *
- * A commit can outlast its locks if it stalls until a keeper takes it over, or if its coordinator gives up its proposal
- * and leaves it to the client's node. The keys that it changes get a window for that one instant.
+ * A commit that stalls until a keeper takes it over can outlast its locks. Its keys get a window for that one instant.
  *
  * A window also needs a recent fault (sim/faults/recent_faults.h), so that a routing bug cannot excuse itself. */
 #ifndef GRAMME_SIM_CHECKERS_ISOLATION_H

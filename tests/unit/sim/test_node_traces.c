@@ -6,8 +6,6 @@
 #include "sim/checkers/element_account_state.h"
 #include "sim/checkers/final.h"
 #include "sim/checkers/parts.h"
-#include "sim/faults/recent_faults.h"
-#include "wire/attempt_message.h"
 #include "wire/message.h"
 
 #include <setjmp.h>
@@ -122,43 +120,6 @@ static void a_new_node_that_has_met_no_majority_is_no_coordinator(void **state) 
     assert_true(coordinator_is_in_question(run));
 }
 
-/* Forwards a transaction that changes key 0 and reads key 1. Its coordinator hears from no witness and gives up, so the
- * client's node finishes it. */
-static struct run *give_up_a_transaction(void **state, bool has_recent_fault) {
-    struct run *run = *state = idle_run_new(
-        &(struct idle_options){.keys = {{"{k}changed", .part = PART_SCENARIO}, {"{k}read", .part = PART_SCENARIO}}});
-    struct network *network = &run->cluster.network;
-    run->elements.keys[0].is_unfollowed = true;
-    run->elements.keys[1].is_unfollowed = true;
-    if (has_recent_fault) {
-        run->history.last_fault = run->world.now;
-    }
-    network->rules[0] = (struct message_rule){FATE_DROPPED, MESSAGE_PROPOSAL_ANSWER, UINT32_MAX, UINT32_MAX};
-    network->rule_count = 1;
-    idle_run_expect(run, (coordinator_of(run, 0)->index + 1) % run->cluster.node_count,
-                    "EVAL \"redis.call('GET', KEYS[2]) return redis.call('INCR', KEYS[1])\" 2 {k}changed {k}read",
-                    ":1");
-    return run;
-}
-
-static enum excuse isolation_window_since(const struct run *run, uint32_t key, struct instant since) {
-    return excuse_between(&run->history.keys[key], EXCUSE_BIT(COORDINATOR_CHANGE), since, WINDOW_STILL_OPEN);
-}
-
-static const struct instant after_startup = {(uint64_t)FAULT_RECOVERY_MS * NS_PER_MS};
-
-static void a_transaction_that_is_given_up_excuses_its_changed_keys_for_an_instant(void **state) {
-    const struct run *run = give_up_a_transaction(state, true);
-    assert_int_equal(isolation_window_since(run, 0, after_startup), EXCUSE_COORDINATOR_CHANGE);
-    assert_int_equal(isolation_window_since(run, 0, run->world.now), EXCUSE_NONE);
-    assert_int_equal(isolation_window_since(run, 1, after_startup), EXCUSE_NONE);
-}
-
-static void a_transaction_that_is_given_up_without_a_fault_excuses_nothing(void **state) {
-    const struct run *run = give_up_a_transaction(state, false);
-    assert_int_equal(isolation_window_since(run, 0, after_startup), EXCUSE_NONE);
-}
-
 #define WITH_RUN(test) cmocka_unit_test_teardown(test, idle_run_free)
 
 int main(void) {
@@ -168,8 +129,6 @@ int main(void) {
         WITH_RUN(a_replay_reports_the_deltas_that_a_flush_has_removed),
         WITH_RUN(a_failed_disk_changes_the_coordinator),
         WITH_RUN(a_new_node_that_has_met_no_majority_is_no_coordinator),
-        WITH_RUN(a_transaction_that_is_given_up_excuses_its_changed_keys_for_an_instant),
-        WITH_RUN(a_transaction_that_is_given_up_without_a_fault_excuses_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -593,19 +593,6 @@ static void take_batch_answer(struct shard *shard, struct transaction *transacti
     }
 }
 
-/* The origin may still find the record at a witness, and merge it after the locks have ended. */
-static void give_up_proposal(struct shard *shard, struct transaction *transaction) {
-    transaction->is_in_doubt = true;
-    if (!is_decided(transaction) || !shard_traces_keys(shard)) {
-        return;
-    }
-    LIST_FOR_EACH (const struct transaction_key, key, link, &transaction->keys) {
-        if (is_changed(key)) {
-            shard_trace(shard, &(struct trace_record){.kind = TRACE_PROPOSAL_IN_DOUBT, .key = blob_view(&key->name)});
-        }
-    }
-}
-
 void transaction_commit_answered(struct shard *shard, struct transaction_key *first, const struct result *result) {
     struct transaction *transaction = first->transaction;
     if (transaction->is_linearizable) {
@@ -616,8 +603,6 @@ void transaction_commit_answered(struct shard *shard, struct transaction_key *fi
         transaction->commit.stage = STAGE_PREPARING;
         transaction->commit.is_decided = false;
         transaction_take_failure(shard, transaction, result);
-    } else if (transaction->commit.stage == STAGE_PROPOSING && result->outcome == OUTCOME_INDOUBT) {
-        give_up_proposal(shard, transaction);
     } else {
         transaction->is_in_doubt = result->outcome != OUTCOME_DONE;
     }
