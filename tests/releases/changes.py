@@ -9,7 +9,10 @@ FROM_0_6 = ("0.6.0",)
 
 OF_COMMANDS = []
 
-OF_EXAMPLES = []
+OF_EXAMPLES = [
+    Change(FROM_0_6, "a replica of a collection no longer ends with the field has-pages", "^GRAMME.EXPLAIN ",
+           check=lambda old, new: old == [*new[:-1], [replica + ["bytes", "int"] for replica in new[-1]]]),
+]
 
 OF_INVENTORY = [
     Change(FROM_0_6, "the fields that described the collections of 0.2.0 are gone",
