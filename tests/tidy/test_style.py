@@ -32,6 +32,9 @@ RESERVED_CALLS = {
 }
 # Spelled in halves, or this file would be found.
 UNFINISHED = re.compile(r"\b(TO" r"DO|FIX" r"ME)\b")
+# The number of a release, or that of a protocol below 14.
+OLD_VERSION = re.compile(r"(?<![\d.])0\.\d+\.\d+(?!\.?\d)|release[ _]0[._]\d"
+                         r"|(protocol|cluster version)[ _](\d|1[0-3])(?!\d)", re.IGNORECASE)
 
 
 def c_files(root):
@@ -40,6 +43,12 @@ def c_files(root):
 
 def text_files(root):
     return walk_files(root, FOLDERS, TEXT_SUFFIXES)
+
+
+def core_files(root):
+    """Only upgrade/ may know what earlier releases did."""
+    upgrade = os.path.join(root, "src", "core", "upgrade", "")
+    return [path for path in walk_files(root, ["src/core"], C_SUFFIXES) if not path.startswith(upgrade)]
 
 
 def long_files(root):
@@ -107,6 +116,8 @@ def run(root, report):
     report.check("no trailing blanks", found_in_lines(root, text_files(root), re.compile(r"[ \t]$"), "trailing blank"))
     report.check("headers open with their contract", headers_without_contract(root))
     report.check("include guards are named after their files", wrong_guards(root))
+    report.check("the core names no release or old protocol",
+                 found_in_lines(root, core_files(root), OLD_VERSION, "name a format by its number, or use upgrade/"))
 
 
 def main():
