@@ -23,7 +23,7 @@ foreach(layer base users http tree rdb ring version orset migration wire types s
     test_program(${layer}_tests LIBRARIES gramme_${layer} SOURCES ${tests})
     target_sources(${layer}_tests PRIVATE ${helpers})
     target_include_directories(${layer}_tests PRIVATE ${folder})
-    if(layer MATCHES "^(version|orset|migration|types|front)$")
+    if(layer MATCHES "^(version|orset|migration|types|front|cli)$")
         target_link_libraries(${layer}_tests PRIVATE old_elements)
     endif()
     if(layer MATCHES "^(store|api|global|rocksdb)$")

@@ -122,30 +122,29 @@ static bool add_entry(struct buffer *entries, struct redo_entry entry, struct ar
     return is_old;
 }
 
-static void rewrite_piece(const struct stored_piece *stored, struct data_folders *folders) {
+bool redo_piece_encode_migrated(struct buffer *buffer, struct redo_piece piece) {
     struct arena arena = {0};
     struct buffer entries = {0};
-    struct buffer encoded = {0};
-    struct redo_piece piece = stored->piece;
     struct reader reader = reader_of(piece.entries);
     bool has_changed = false;
     for (struct redo_entry entry; redo_entry_read(&reader, &entry);) {
         has_changed = add_entry(&entries, entry, &arena) || has_changed;
     }
-    if (has_changed) {
-        piece.entries = buffer_view(&entries);
-        redo_piece_encode(&encoded, &piece);
-        data_folders_put(folders, LEAF_HINTS, stored->partition, stored->key, buffer_view(&encoded));
-    }
-    buffer_release(&encoded);
+    piece.entries = buffer_view(&entries);
+    redo_piece_encode(buffer, &piece);
     buffer_release(&entries);
     arena_release(&arena);
+    return has_changed;
 }
 
 void redo_records_rewrite(const struct redo_records *records, struct data_folders *folders, size_t folder) {
+    struct buffer encoded = {0};
     for (size_t i = 0; i < records->piece_count; i++) {
-        if (records->pieces[i].folder == folder) {
-            rewrite_piece(&records->pieces[i], folders);
+        const struct stored_piece *stored = &records->pieces[i];
+        buffer_clear(&encoded);
+        if (stored->folder == folder && redo_piece_encode_migrated(&encoded, stored->piece)) {
+            data_folders_put(folders, LEAF_HINTS, stored->partition, stored->key, buffer_view(&encoded));
         }
     }
+    buffer_release(&encoded);
 }

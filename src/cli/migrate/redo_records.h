@@ -23,7 +23,10 @@ void redo_records_release(struct redo_records *records);
 /* Adds the key's deltas to its copies. Merging a delta before its record is replayed does no harm. */
 void redo_records_add_copies(const struct redo_records *records, const struct backup_reader *reader,
                              struct backup_key *key, struct arena *arena);
-/* Adds the folder's pieces to the batch without their old values, if they have any. */
+/* Encodes the piece without the counters and the marks of a split, which a replay would store again. Returns whether it
+ * had any. */
+bool redo_piece_encode_migrated(struct buffer *buffer, struct redo_piece piece);
+/* Adds those of the folder's pieces to the batch that this changes. */
 void redo_records_rewrite(const struct redo_records *records, struct data_folders *folders, size_t folder);
 
 #endif

@@ -6,6 +6,7 @@ GRAMME=PROGRAM_OF_0_2_0 LATER=PROGRAM_OF_0_6_0 diverged_collections.py writes th
 0.2.0-to-0.6.0    Three of them have then run 0.6.0 and taken writes beside the old counters, and all were backed up. They
                   were killed in the middle of 0.6.0's conversion: some keys are done, a paged list is half done, and
                   only a redo record has the conversion of some counters.
+0.2.0-in-commit   Three nodes of 0.2.0-histories have run 0.6.0, and were killed when only a redo record had TRANSACTION.
 
 The halves change different elements or add to the same ones, so one node that runs all commands has the same result."""
 
@@ -21,6 +22,8 @@ from upgrade.test_old_data import SETTINGS, archive_folders, back_up, has_counte
 from upgrade.wal_reader import Wal
 
 DIVERGED, HALF_CONVERTED = "0.2.0-diverged.tar.xz", "0.2.0-to-0.6.0.tar.xz"
+IN_COMMIT = "0.2.0-in-commit.tar.xz"
+TRANSACTION = [("HINCRBY", "only counters", "hits", 100), ("ZINCRBY", "ranking", 100, "a")]
 COPIES = range(2)  # of each key, so that they have different replicas
 SUMS = [f"sums {number}" for number in range(40)]
 LONG = 1500
@@ -165,6 +168,21 @@ def write_half_converted(program):
         assert "being converted" in str(ask(present[0], ("LLEN", "long"))), "the list is done; run this again"
 
 
+def write_in_commit(program):
+    with stopped_cluster("0.2.0-histories.tar.xz", SETTINGS) as cluster:
+        present = cluster.nodes[:3]
+        disks = [FailingDisk(cluster, node) for node in present]
+        start(present, program)
+        assert ask(present[0], ("HGET", "only counters", "hits"), ("ZSCORE", "ranking", "a")) == [b"42", b"6"]
+        disks[0].does("crawl")
+        with present[0].connect() as connection:
+            connection.send(b"".join(encode(*words) for words in [("MULTI",), *TRANSACTION, ("EXEC",)]))
+            wait_until(lambda: any(Wal(node).redo_pieces for node in present), "a node has the redo record")
+            kill(present)
+        archive_folders(cluster, IN_COMMIT)
+
+
 if __name__ == "__main__":
     write_diverged()
     write_half_converted(os.environ["LATER"])
+    write_in_commit(os.environ["LATER"])

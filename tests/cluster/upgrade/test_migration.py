@@ -12,7 +12,7 @@ import types
 from harness import BINARY, ROOT, WAIT_SECONDS, Cluster, run_tests, wait_until
 from storage.test_failing_disk import FailingDisk
 from support.members import address
-from upgrade.diverged_collections import DIVERGED, HALF_CONVERTED, KEYS, SUMS, wrong_keys
+from upgrade.diverged_collections import DIVERGED, HALF_CONVERTED, IN_COMMIT, KEYS, SUMS, wrong_keys
 from upgrade.old_collections import Histories, ask
 from upgrade.test_old_data import FOLDER, SETTINGS, await_purge, gramme, is_met, migrate, stopped_cluster, total
 
@@ -73,9 +73,14 @@ def test_a_conversion_that_a_later_release_left_unfinished():
         assert_does_not_start(cluster.nodes[0])
         migrate(cluster)
         assert_whole(cluster, HALF_CONVERTED)
-        for node in cluster.nodes:
-            assert node.stop() == 0
-        assert "nothing is left" in migrate(cluster), "a redo record has brought old values back"
+
+
+def test_a_redo_record_with_old_counters_is_replayed_once():
+    with stopped_cluster(IN_COMMIT, SETTINGS) as cluster:
+        migrate(cluster)
+        cluster.start()
+        wait_until(lambda: total(cluster.nodes, "gramme_redo_records_held") == 0, "the redo record is replayed")
+        assert ask(cluster.nodes[3], ("HGET", "only counters", "hits"), ("ZSCORE", "ranking", "a")) == [b"142", b"106"]
 
 
 def test_a_backup_with_counters_beside_a_collection_part():

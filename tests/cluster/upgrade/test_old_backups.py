@@ -56,7 +56,7 @@ def test_the_backups_of_each_release_are_restored():
 
 
 def test_every_archive_is_named_by_a_test():
-    sources = "".join(path.read_text() for path in pathlib.Path(ROOT, "tests").glob("**/test_*.py"))
+    sources = "".join(path.read_text() for path in pathlib.Path(ROOT, "tests").glob("cluster/**/*.py"))
     unused = [name for name in os.listdir(FOLDER) + os.listdir(BACKUPS_FOLDER) if f'{name}"' not in sources]
     assert not unused, unused
 
