@@ -3,10 +3,10 @@
 GRAMME=PROGRAM_OF_0_2_0 LATER=PROGRAM_OF_0_6_0 diverged_collections.py writes these archives of old_data/:
 
 0.2.0-diverged    Four nodes of 0.2.0, which were killed before the halves could meet.
-0.2.0-to-0.6.0    Three of them have then run 0.6.0 and taken writes beside the old counters, and all were backed up. They
-                  were killed in the middle of 0.6.0's conversion: some keys are done, a paged list is half done, and
-                  only a redo record has the conversion of some counters.
-0.2.0-in-commit   Three nodes of 0.2.0-histories have run 0.6.0, and were killed when only a redo record had TRANSACTION.
+0.2.0-to-0.6.0    Three of them have then run 0.6.0 and taken writes beside the old counters, and all were backed up.
+                  They were killed in the middle of 0.6.0's conversion: a paged list is half done, and only a redo
+                  record has the conversion of some counters.
+0.2.0-in-commit   Three nodes of 0.2.0-histories have run 0.6.0, and were killed while they committed TRANSACTION.
 
 The halves change different elements or add to the same ones, so one node that runs all commands has the same result."""
 
@@ -68,7 +68,8 @@ def commands_of_half(half):
 
 def later_commands():
     for key in SUMS[::3]:
-        yield from [("HINCRBY", key, "sum", 1000), ("HSET", key, "replaced", 7, "later", "value"), ("HDEL", key, "plain")]
+        yield from [("HINCRBY", key, "sum", 1000), ("HSET", key, "replaced", 7, "later", "value")]
+        yield "HDEL", key, "plain"
     yield from [("ZINCRBY", "ranking 0", 8, "a"), ("ZREM", "ranking 1", "b"), ("PEXPIREAT", SUMS[3], YEAR_2100_MS)]
 
 

@@ -40,9 +40,9 @@ static void for_each_page(void (*check)(struct view root, struct page_place plac
     struct rng rng;
     rng_init(&rng, SEED);
     printf("seed 0x%" PRIx64 "\n", SEED);
-    for (uint8_t database = 0; database < DATABASE_COUNT; database++) {
+    for (int database = 0; database < DATABASE_COUNT; database++) {
         for (size_t i = 0; i < ROOTS; i++) {
-            struct view root = database_stored(database, roots[i], &arena);
+            struct view root = database_stored((uint8_t)database, roots[i], &arena);
             for (uint32_t digits = 1; digits <= PAGE_DIGITS_MOST; digits++) {
                 struct page_place place = page_place_at(rng_next(&rng), digits);
                 check(root, place, page_name(root, place, &arena), context);
