@@ -5,6 +5,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -49,21 +50,20 @@ bool folder_make(const char *path) {
     return true;
 }
 
-/* Cut before the last slash; false when there is none but the first. */
+/* The parent of a plain name is ".". False with errno if the path is too long. */
 static bool parent_of(const char *path, char ret_parent[PATH_SIZE]) {
-    size_t size = strlen(path);
-    const char *slash = strrchr(path, '/');
-    if (slash == NULL || slash == path || size >= PATH_SIZE) {
+    char copy[PATH_SIZE];
+    if (snprintf(copy, sizeof(copy), "%s", path) >= PATH_SIZE) {
+        errno = ENAMETOOLONG;
         return false;
     }
-    memcpy(ret_parent, path, (size_t)(slash - path));
-    ret_parent[slash - path] = '\0';
+    (void)snprintf(ret_parent, PATH_SIZE, "%s", dirname(copy));
     return true;
 }
 
 bool folder_make_parent(const char *path) {
     char parent[PATH_SIZE];
-    return !parent_of(path, parent) || folder_make(parent);
+    return parent_of(path, parent) && folder_make(parent);
 }
 
 bool folder_has_entries(const char *path) {
@@ -112,7 +112,7 @@ bool folder_sync(const char *path) {
 
 bool folder_sync_parent(const char *path) {
     char parent[PATH_SIZE];
-    return !parent_of(path, parent) || sync_one(AT_FDCWD, parent, O_DIRECTORY);
+    return parent_of(path, parent) && sync_one(AT_FDCWD, parent, O_DIRECTORY);
 }
 
 bool folder_write_file(const char *path, struct view bytes) {
