@@ -279,12 +279,17 @@ class Carts:
     def prepare(cls, node, release):
         say(node, [encode("SADD", "cart", "kept", "east removes", "west removes"), encode("INCRBY", "visits", 100),
                    encode("MSET", "east deletes", 1, "west deletes", 1)])
-        if has(release, "global tables"):
+        if has(release, "tables"):
             client = Client(node, region="east")
             client.create("carts", ["id"], {"id": "S", "by": "S"}, buckets=2, StreamSpecification=STREAM,
                           GlobalSecondaryIndexes=[index("by_region", "by")])
             client.put_all("carts", cls.FIRST)
-            client.UpdateTable(TableName="carts", ReplicaUpdates=[{"Create": {"RegionName": "west"}}])
+        if has(release, "global tables"):
+            cls.add_replica(node)
+
+    @staticmethod
+    def add_replica(node):
+        Client(node, region="east").UpdateTable(TableName="carts", ReplicaUpdates=[{"Create": {"RegionName": "west"}}])
 
     @staticmethod
     def is_active(node, region):

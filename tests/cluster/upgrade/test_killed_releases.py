@@ -62,6 +62,16 @@ def a_large_commit_is_finished(name):
         assert not logged_errors(cluster), logged_errors(cluster)
 
 
+def old_table_gets_a_replica(east, west):
+    Carts.add_replica(east)
+    wait_until(lambda: Carts.is_active(east, "east") and Carts.is_active(west, "west"), "both replicas are active")
+    clients, left = [Client(west, region="west"), Client(east, region="east")], canonical(Carts.FIRST[1:])
+    clients[0].DeleteItem(TableName="carts", Key=item(id="cart0"))
+    for client in clients:
+        wait_until(lambda: scan(client, "carts") == left, "the replica lacks only the deleted item")
+        check_table(client, "carts", left, "by_region")
+
+
 def regions_converge(name):
     with unpacked_cluster(name) as (cluster, facts):
         cluster.start()
@@ -80,6 +90,8 @@ def regions_converge(name):
                 wait_until(lambda: scan(client, "carts") == merged, "the replica has all writes")
                 check_table(client, "carts", merged, "by_region")
                 assert canonical(client.replay_stream("carts")) == merged
+        elif has(facts["release"], "tables"):
+            old_table_gets_a_replica(east, west)
         assert not logged_errors(cluster), logged_errors(cluster)
 
 
