@@ -123,11 +123,9 @@ void member_record_encode(struct buffer *buffer, const struct member_record *rec
 
 static void read_condition(struct reader *reader, struct member_record *record) {
     struct member_condition *condition = &record->condition;
-    if (reader_left(reader) > 0) {
-        condition->troubles = read_varint(reader);
-        condition->secret = read_u64(reader);
-        condition->secret_before = read_u64(reader);
-    }
+    condition->troubles = read_varint(reader);
+    condition->secret = read_u64(reader);
+    condition->secret_before = read_u64(reader);
     /* These fields are optional, and a tail that is not them is ignored like any that a later version adds. */
     struct reader tail = *reader;
     uint64_t hints = read_varint(&tail);

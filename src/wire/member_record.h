@@ -33,7 +33,7 @@ void loss_report_encode(struct buffer *buffer, struct loss_report report);
 /* On false the reader has failed. */
 bool loss_report_decode(struct reader *reader, struct loss_report *ret_report);
 
-/* How it is with the member (members/troubles.h); zeros from one of before this was told. */
+/* The member's health (members/troubles.h). */
 struct member_condition {
     uint64_t troubles;       /* wire/troubles.h */
     uint64_t secret;         /* the mark of its cluster-secret, */

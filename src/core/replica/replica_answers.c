@@ -405,9 +405,9 @@ static void take_put(struct shard *shard, const struct source *source, const str
     enum storage_status status = load_beside(shard, &put, &incoming, &copy);
     bool has_part =
         (status == STORAGE_FOUND || status == STORAGE_ABSENT) && collections_are_involved(&copy.object, &incoming);
-    /* A delta of elements as values says too little to be merged into a part. */
-    bool is_old_delta = (put.flags & PUT_CHANGE) != 0 && incoming.collection == NULL;
-    if (has_part && !is_old_delta) { /* all puts of an atomic batch must be merged in this step */
+    /* A delta without a collection part would remove every element that its context covers. */
+    bool is_malformed = (put.flags & PUT_CHANGE) != 0 && incoming.collection == NULL;
+    if (has_part && !is_malformed) { /* all puts of an atomic batch must be merged in this step */
         status = is_admitted ? collections_merge(shard, put.partition, put.key, &copy, &incoming, &merge)
                              : collections_merge_any_size(shard, put.partition, put.key, &copy, &incoming, &merge);
     }
@@ -415,7 +415,7 @@ static void take_put(struct shard *shard, const struct source *source, const str
         park_put(shard, source, sent, collections_is_delta(&incoming), arrival);
     } else if (status == STORAGE_DAMAGED || status == STORAGE_ERROR) {
         turn_down(shard, source, &put, ANSWER_FAILED);
-    } else if (is_old_delta || (has_part && rejects_proposal(shard, source, &put, &copy, &merge))) {
+    } else if (is_malformed || (has_part && rejects_proposal(shard, source, &put, &copy, &merge))) {
         answer_put(shard, source, put.request, ANSWER_OTHER, false, (struct view){0});
     } else if (has_part && merge.progress == MERGE_BEHIND && deferred_hints_add(shard, source, &put)) {
         turn_down(shard, source, &put, ANSWER_DEFERRED);

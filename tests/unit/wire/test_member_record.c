@@ -126,21 +126,15 @@ static void what_cannot_be_is_refused(void **state) {
     refuse(&record);
 }
 
-/* But for the one of a member that tells nothing of its condition: releases before that was told end there. */
 static void cut_short_it_is_none(void **state) {
     (void)state;
     struct member_record record = example();
     struct member_record read;
     struct buffer bytes = {0};
     member_record_encode(&bytes, &record);
-    const size_t without_condition = buffer_size(&bytes) - 1 - 2 * sizeof(uint64_t);
     for (size_t size = 0; size < buffer_size(&bytes); size++) {
-        bool is_whole = member_record_decode(view_slice(buffer_view(&bytes), 0, size), &read);
-        assert_int_equal(is_whole, size == without_condition);
+        assert_false(member_record_decode(view_slice(buffer_view(&bytes), 0, size), &read));
     }
-    assert_true(member_record_decode(view_slice(buffer_view(&bytes), 0, without_condition), &read));
-    record.condition = (struct member_condition){0};
-    assert_same(&record, &read);
     buffer_release(&bytes);
 }
 
