@@ -6,7 +6,7 @@
 #include "orset/read.h"
 #include "version/element.h"
 
-/* Counters have too many actors for one context, so migration/counters.h converts them separately. */
+/* Counters have too many actors for one context, so migration/elements.h converts them separately. */
 static bool is_tree_value(const struct value *value) {
     return value_is_element(value) && !value_is_counter(value);
 }

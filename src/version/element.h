@@ -3,7 +3,7 @@
  * In that format each element is a value of the key's object, with a dot of its own. Nodes read and merge such values,
  * but write elements only to a collection part (orset/part.h). Of an element's concurrent values the latest is shown.
  * Increments are counters as in counter.h, each with an actor that adds only to the whole numbers or only to the
- * fractions of one element. Only a migration or a restore reads them (migration/counters.h).
+ * fractions of one element. Only a migration or a restore reads them (migration/elements.h).
  *
  *      bytes of an element     varint size of the name, name, contents
  *      bytes of a counter      u64 sum, u8 which part of the numbers it sums (base/fixed.h), name

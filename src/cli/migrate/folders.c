@@ -86,9 +86,10 @@ static bool open_and_scan(struct data_folders *folders, struct open_store *store
                             store->path, error);
         }
         store->port = rocksdb_leaf_open_port(store->leaf, NULL, NULL);
+        const struct view losses = view_trimmed(rocksdb_leaf_report(store->leaf));
         if (rocksdb_leaf_recovery(store->leaf) == ROCKSDB_LEAF_MENDED) {
-            job_notify(folders->job, "%s was damaged and has lost records; the other replicas' copies are used",
-                       store->path);
+            job_notify(folders->job, "%s was damaged, and has lost records:\n%.*s", store->path, (int)losses.size,
+                       (const char *)losses.data);
         }
         job_progress(folders->job, "reading %s", store->path);
         if (old_data_scan(store->port, add_old_name, folders) == LEAF_DONE) {
@@ -135,7 +136,7 @@ static bool are_all_members(const struct data_folders *folders) {
     return true;
 }
 
-static bool has_enough_members(const struct data_folders *folders, bool accepts_missing) {
+static size_t report_missing_members(const struct data_folders *folders) {
     size_t missing = 0;
     for (struct member_index index = {0}; index.value < ring_member_count(folders->ring); index.value++) {
         if (ring_is_awaited(folders->ring, index) &&
@@ -147,14 +148,38 @@ static bool has_enough_members(const struct data_folders *folders, bool accepts_
             missing++;
         }
     }
-    if (missing == 0 || (accepts_missing && missing <= folders->count)) {
+    return missing;
+}
+
+/* Without a majority, the other members could be migrated separately. Both results would then count each increment. */
+static bool has_enough_members(const struct data_folders *folders, bool accepts_missing) {
+    const size_t missing = folders->missing_count;
+    if (missing == 0 || (accepts_missing && missing < folders->count)) {
         return true;
     }
     return job_fail(folders->job, "nothing was migrated, because the folders of %zu of %zu members are missing. %s",
                     missing, missing + folders->count,
-                    missing > folders->count
+                    missing >= folders->count
                         ? "Name the folders of all members, or restore a backup into a new cluster"
                         : "Name all folders, or pass --accept-missing if the missing ones are lost for good");
+}
+
+/* A store remembers its damaged partitions until a node has repaired them, so a repeated migration reports them too. A
+ * folder that was still being filled is no sign of damage, but cannot make up for any. */
+static void report_damaged_folders(const struct data_folders *folders, struct restore_report *report) {
+    size_t incomplete = folders->missing_count;
+    bool has_damage = false;
+    for (size_t i = 0; i < folders->count; i++) {
+        const struct store_birth *metadata = &backup_reader_folder(folders->reader, i)->metadata;
+        const bool is_damaged =
+            metadata->damaged.count > 0 || rocksdb_leaf_recovery(folders->stores[i].leaf) == ROCKSDB_LEAF_MENDED;
+        has_damage = has_damage || is_damaged;
+        incomplete += is_damaged || metadata->doubts_all ? 1 : 0;
+    }
+    if (has_damage && incomplete > ring_replica_count(folders->ring) / 2) {
+        (void)restore_report_add(report, FINDING_MISSING, "damaged-folders",
+                                 "too many folders are damaged or missing for the others to have every write");
+    }
 }
 
 bool data_folders_open(struct data_folders *folders, struct job *job, const char *const *paths, size_t count,
@@ -178,7 +203,12 @@ bool data_folders_open(struct data_folders *folders, struct job *job, const char
     if (folders->ring == NULL) {
         return job_fail(job, "none of the folders has a readable list of the cluster's members");
     }
-    return are_all_members(folders) && has_enough_members(folders, accepts_missing);
+    if (!are_all_members(folders)) {
+        return false;
+    }
+    folders->missing_count = report_missing_members(folders);
+    report_damaged_folders(folders, report);
+    return has_enough_members(folders, accepts_missing);
 }
 
 void data_folders_fail(struct data_folders *folders, size_t folder, const char *reason) {

@@ -11,6 +11,7 @@ struct data_folders {
     struct job *job;
     struct open_store *stores;
     size_t count;
+    size_t missing_count;         /* members without a folder */
     struct backup_reader *reader; /* merges the copies and hints of all folders */
     struct ring *ring;            /* the newest that a folder has */
     struct arena arena;
@@ -20,7 +21,7 @@ struct data_folders {
     size_t written_bytes;
 };
 
-/* Fails the job unless the folders are those of all members of one cluster, or of at least half of them with
+/* Fails the job unless the folders are those of all members of one cluster, or of a majority of them with
  * `accepts_missing`. The folders must be closed in either case. */
 bool data_folders_open(struct data_folders *folders, struct job *job, const char *const *paths, size_t count,
                        bool accepts_missing, struct restore_report *report);

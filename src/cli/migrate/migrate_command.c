@@ -15,14 +15,16 @@ static int migrate(const struct command *command, const char *const *paths, size
     const uint64_t keys = is_open ? migration_run(&folders, &report) : 0;
     data_folders_close(&folders);
     restore_report_print(&report, command);
+    const char *next =
+        folders.missing_count > 0 ? "empty the folders of the missing members, and start the nodes" : "start the nodes";
     if (job_ok(&job) && keys == 0) {
-        job_print(&job, "nothing is left to migrate; start the nodes");
+        job_print(&job, "nothing is left to migrate; %s", next);
     } else if (job_ok(&job)) {
-        job_print(&job, "migrated %" PRIu64 " key%s in %zu folder%s; start the nodes", keys, plural(keys), count,
-                  plural(count));
+        job_print(&job, "migrated %" PRIu64 " key%s in %zu folder%s; %s", keys, plural(keys), count, plural(count),
+                  next);
     }
     if (!restore_report_is_complete(&report)) {
-        job_fail(&job, "some records were damaged; restore the keys above from a backup");
+        job_fail(&job, "damage may have cost keys or elements; restore them from a backup after the start");
     }
     restore_report_release(&report);
     return job.exit_code;

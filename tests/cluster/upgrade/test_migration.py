@@ -1,6 +1,7 @@
 """`gramme migrate` converts the pages and counters of release 0.2.0 from the folders of all nodes."""
 
 import os
+import pathlib
 import shutil
 import signal
 import subprocess
@@ -14,7 +15,8 @@ from storage.test_failing_disk import FailingDisk
 from support.members import address
 from upgrade.diverged_collections import DIVERGED, HALF_CONVERTED, IN_COMMIT, KEYS, SUMS, wrong_keys
 from upgrade.old_collections import Histories, ask
-from upgrade.test_old_data import FOLDER, SETTINGS, await_purge, gramme, is_met, migrate, stopped_cluster, total
+from upgrade.test_old_data import (FOLDER, SETTINGS, DataWithPages, await_purge, gramme, is_met, migrate,
+                                   stopped_cluster, total)
 
 READ_ONE_COPY = {**SETTINGS, "read-quorum": 1, "answers-for": "cluster", "moved-port-offset": 5000}
 
@@ -129,7 +131,7 @@ def test_the_folders_must_be_those_of_all_members():
         *present, absent = all_folders = folders(cluster.nodes)
         copy = shutil.copytree(present[0], os.path.join(cluster.folder, "copy"))
         assert_refused(present, cluster.nodes[3].id, "1 of 4 members are missing", "--accept-missing")
-        assert_refused([absent, "--accept-missing"], "3 of 4 members are missing", "restore a backup")
+        assert_refused([*present[:2], "--accept-missing"], "2 of 4 members are missing", "restore a backup")
         assert_refused([*all_folders, copy], "belong to the same node")
         assert_refused([*all_folders, absent], "each folder is named once")
         assert_refused([*present, absent + "/db"], "is not a node's data folder")
@@ -143,13 +145,35 @@ def test_the_folders_must_be_those_of_all_members():
             assert_refused([copy], "belongs to another user", "sudo -u '#1'")
         assert_does_not_start(cluster.nodes[0])
 
-        assert attempt(*present, "--accept-missing").returncode == 0
+        assert "empty the folders of the missing members" in gramme("migrate", *present, "--accept-missing")
         assert_does_not_start(cluster.nodes[3])
         shutil.rmtree(absent)
         cluster.start()
         cluster.wait_in_sync()
         cluster.kill(cluster.nodes[0])
         Histories.check(cluster.nodes[3])
+
+
+def damage_largest_table(node):
+    table = max(pathlib.Path(node.folder, "db").glob("*.sst"), key=os.path.getsize)
+    with open(table, "r+b") as file:
+        file.seek(table.stat().st_size // 8)
+        file.write(b"\x55" * (table.stat().st_size // 2))
+
+
+def test_damage_is_an_error_only_if_it_can_have_lost_writes():
+    for count, code in ((1, 0), (2, 1)):
+        with stopped_cluster("0.2.0.tar.xz", SETTINGS) as cluster:
+            for node in cluster.nodes[:count]:
+                damage_largest_table(node)
+            first, second = (attempt(*folders(cluster.nodes)) for _ in range(2))
+            assert first.stderr.count("has lost records") == count, first
+            assert first.returncode == second.returncode == code, (first, second)
+            assert ("too many folders are damaged" in second.stderr) == (code == 1), second
+            if code == 0:
+                cluster.start()
+                cluster.wait_in_sync()
+                DataWithPages.check(cluster.nodes[0])
 
 
 def test_pages_whose_root_is_lost_keep_their_elements():

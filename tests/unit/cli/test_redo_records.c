@@ -31,7 +31,7 @@ static struct object migrated(const struct object *delta, bool changes, struct a
     assert_int_equal(redo_piece_encode_migrated(&encoded, piece), changes);
 
     struct redo_entry entry;
-    struct object object;
+    struct object object = object_empty();
     assert_true(redo_piece_decode(arena_copy(arena, buffer_view(&encoded)), &piece));
     struct reader reader = reader_of(piece.entries);
     assert_true(redo_entry_read(&reader, &entry) && object_decode(entry.delta, arena, &object));
