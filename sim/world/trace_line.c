@@ -33,6 +33,7 @@ static const char *const kind_texts[] = {
     [TRACE_MEMBERSHIP] = "adopts another version of the membership log",
     [TRACE_KEYSPACES] = "goes by later keyspaces",
     [TRACE_USERS] = "goes by later users",
+    [TRACE_AUTO_JOINED] = "has admitted a node by itself",
     [TRACE_USERS_UNCONFIRMED] = "lets clients in though later users may exist",
     [TRACE_FLUSHED] = "flushes",
     [TRACE_FOLDED] = "folds counters",

@@ -374,14 +374,13 @@ bool call_admit_copy(struct api_call *call, const struct table *table, const str
     return problem.size == 0 || api_fail(call, API_LIMIT_EXCEEDED, problem);
 }
 
-void call_log_change(const struct api_call *call, enum table_change_kind kind, struct view table,
-                     enum outcome outcome) {
+void call_log_change(const struct api_call *call, enum audit_event event, struct view table, enum outcome outcome) {
     if (call->log_change != NULL && (outcome == OUTCOME_DONE || outcome == OUTCOME_INDOUBT)) {
-        call->log_change(&(struct table_change_report){.kind = kind,
-                                                       .operation = call->operation->name,
-                                                       .table = table,
-                                                       .user = call->request.user,
-                                                       .address = call->request.address,
-                                                       .is_in_doubt = outcome == OUTCOME_INDOUBT});
+        call->log_change(&(struct audit_record){.event = event,
+                                                .outcome = outcome == OUTCOME_DONE ? AUDIT_DONE : AUDIT_IN_DOUBT,
+                                                .command = view_of_string(call->operation->name),
+                                                .subject = table,
+                                                .user = call->request.user,
+                                                .address = call->request.address});
     }
 }

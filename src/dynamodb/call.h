@@ -87,7 +87,7 @@ struct api_call {
     struct task task;
     struct service *service;
     struct tables *tables;
-    table_change_logger *log_change;
+    audit_logger *log_change;
     bool has_encrypted_disks;
     bool enforces_limits; /* of tables */
     struct rate_limiter *limiter;
@@ -157,7 +157,7 @@ bool call_check_swap(struct api_call *call, const struct result *result);
 /* Fails the call unless the disks have room for the copies of the new definition (tables/space.h). */
 bool call_admit_copy(struct api_call *call, const struct table *table, const struct table *source);
 /* Takes the outcome of catalogue_swap(), and logs it unless nothing has changed. */
-void call_log_change(const struct api_call *call, enum table_change_kind kind, struct view table, enum outcome outcome);
+void call_log_change(const struct api_call *call, enum audit_event event, struct view table, enum outcome outcome);
 
 struct view call_region(const struct api_call *call);
 struct view call_arn_of_name(struct api_call *call, struct view name);

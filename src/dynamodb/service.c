@@ -12,7 +12,7 @@ struct service {
     bool has_encrypted_disks;
     const bool *enforces_limits;
     struct rate_limiter *limiter;
-    table_change_logger *log_change;
+    audit_logger *log_change;
     uint64_t requests;
     uint64_t ends[CALL_ENDS];
     call_observer *observe;
@@ -335,22 +335,22 @@ void service_abandon(struct api_call *call) {
 
 /* ---- the service ---- */
 
-static void log_job(struct tables *tables, enum table_change_kind kind, struct view name, const char *reason) {
+static void log_job(struct tables *tables, enum audit_event event, struct view name, const char *reason) {
     const struct service *service = CONTAINER_OF(tables, struct service, global.tables);
     if (service->log_change != NULL) {
-        service->log_change(&(struct table_change_report){.kind = kind, .operation = reason, .table = name});
+        service->log_change(&(struct audit_record){.event = event, .command = view_of_string(reason), .subject = name});
     }
 }
 
 static void log_discard(struct tables *tables, struct view name, const char *reason) {
-    log_job(tables, TABLE_DELETED, name, reason);
+    log_job(tables, AUDIT_TABLE_DELETED, name, reason);
 }
 
 static void log_pause(struct tables *tables, struct view name) {
-    log_job(tables, TABLE_PAUSED, name, "full-disk");
+    log_job(tables, AUDIT_TABLE_PAUSED, name, "full-disk");
 }
 
-struct service *service_new(struct shard *core, table_change_logger *log_change, bool has_encrypted_disks) {
+struct service *service_new(struct shard *core, audit_logger *log_change, bool has_encrypted_disks) {
     struct service *service = heap_take_zeroed(sizeof(*service));
     service->log_change = log_change;
     service->has_encrypted_disks = has_encrypted_disks;

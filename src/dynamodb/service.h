@@ -9,6 +9,7 @@
 #include "base/figure.h"
 #include "dynamodb/call_costs.h"
 #include "users/dynamodb_rules.h"
+#include "wire/audit_record.h"
 
 struct api_call;
 struct rate_limiter;
@@ -30,19 +31,6 @@ struct api_request {
     struct view address;
     uint32_t user_rate_per_s; /* 0: the user has no limit, or the caller enforces it */
 };
-
-enum table_change_kind { TABLE_CREATED, TABLE_CHANGED, TABLE_DELETED, TABLE_PAUSED };
-
-struct table_change_report {
-    enum table_change_kind kind;
-    const char *operation;
-    struct view table;
-    struct view user;
-    struct view address;
-    bool is_in_doubt;
-};
-
-typedef void table_change_logger(const struct table_change_report *report);
 
 enum call_end {
     CALL_SUCCEEDED,
@@ -82,7 +70,7 @@ struct api_caller {
 
 /* Every shard needs a service, even without a port, because it may lead the buckets of a table. Free it between
  * shard_stop() and shard_free(). The logger may be NULL. */
-struct service *service_new(struct shard *core, table_change_logger *log_change, bool has_encrypted_disks);
+struct service *service_new(struct shard *core, audit_logger *log_change, bool has_encrypted_disks);
 void service_free(struct service *service);
 void service_let_new_tables_grow(struct service *service, bool grow);
 void service_limit_stored_bytes(struct service *service, bool limits);

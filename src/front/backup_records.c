@@ -65,7 +65,7 @@ void backup_records_report(struct call *call, struct backup_report report) {
     struct buffer value = {0};
     write_u8(&value, (uint8_t)report.outcome);
     write_u64(&value, now_ms - min_u64(report.age_ms, now_ms));
-    shared_setting_submit(call, VIEW(REPORT_CHANGE), buffer_view(&value));
+    shared_record_submit(call, VIEW(REPORT_CHANGE), buffer_view(&value));
     buffer_release(&value);
 }
 

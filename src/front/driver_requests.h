@@ -16,14 +16,4 @@ enum backup_kind {
     BACKUP_TO_CLIENT, /* GRAMME.SNAPSHOT: the argument is a request (store/snapshot_page.h) */
 };
 
-/* A flush is reported before it starts, and again if the client gets an error. */
-struct flush_report {
-    bool is_of_all;
-    uint8_t database;
-    struct view user;
-    struct view address;
-    struct view client_name;
-    struct view error;
-};
-
 #endif

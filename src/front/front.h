@@ -16,6 +16,7 @@
 #include "front/driver_requests.h"
 #include "front/explained.h"
 #include "version/token.h"
+#include "wire/audit_record.h"
 #include "wire/operation.h"
 #include "wire/ordering.h"
 #include "wire/redis_mode.h"
@@ -54,7 +55,7 @@ struct front_driver {
     enum password_outcome (*ask_password)(void *self, struct view question, uint64_t token, struct buffer *ret_answer);
     void (*draw)(void *self, uint8_t *ret_bytes, size_t size); /* random bytes that nobody can guess */
     void (*script_log)(int level, struct view text);           /* redis.log(), with Redis' level */
-    void (*flush_log)(const struct flush_report *report);
+    audit_logger *audit;
     void (*cluster_nodes_refused)(struct view client_address); /* because of redis-mode standalone */
     /* Appends the secret of a DynamoDB access key. NULL if the node has no `dynamodb-secret`. */
     void (*write_secret_key)(void *self, struct view id, struct buffer *secret);

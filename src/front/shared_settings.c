@@ -44,12 +44,20 @@ bool shared_setting_find(const struct front *front, struct view name, struct vie
     return false;
 }
 
-void shared_setting_submit(struct call *call, struct view name, struct view value) {
+static void submit(struct call *call, const struct audit_note *note, struct view name, struct view value) {
     struct buffer change = {0};
     write_sized(&change, name);
     write_sized(&change, value);
-    table_change_submit(call, TABLE_SETTINGS, buffer_view(&change), VIEW("+OK\r\n"));
+    table_change_submit(call, TABLE_SETTINGS, note, buffer_view(&change), VIEW("+OK\r\n"));
     buffer_release(&change);
+}
+
+void shared_setting_submit(struct call *call, struct view name, struct view value) {
+    submit(call, &(struct audit_note){.event = AUDIT_SETTINGS_CHANGED}, name, value);
+}
+
+void shared_record_submit(struct call *call, struct view name, struct view value) {
+    submit(call, NULL, name, value);
 }
 
 bool front_enforces_table_limits(const struct front *front) {

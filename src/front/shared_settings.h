@@ -10,6 +10,8 @@ struct front;
 
 /* Replies OK once every reachable node uses the value. */
 void shared_setting_submit(struct call *call, struct view name, struct view value);
+/* The same for an entry that is not a setting, and so is not for the audit trail. */
+void shared_record_submit(struct call *call, struct view name, struct view value);
 /* Returns false if no command has set it. */
 bool shared_setting_find(const struct front *front, struct view name, struct view *ret_value);
 

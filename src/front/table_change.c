@@ -15,14 +15,15 @@ static void finish(struct answer *answer) {
     }
 }
 
-static const struct pending_kind change_kind = {.finish = finish, .is_alone = true};
+static const struct pending_kind change_kind = AUDITED(finish);
 
-void table_change_submit(struct call *call, enum table_id id, struct view change, struct view reply) {
+void table_change_submit(struct call *call, enum table_id id, const struct audit_note *note, struct view change,
+                         struct view reply) {
     if (call_must_wait_alone(call)) {
         return;
     }
     call->session->changes_users = id == TABLE_USERS;
     const struct operation operation = {
         .kind = OPERATION_TABLE, .table.id = id, .value = arena_copy(call->turn->arena, change)};
-    call_submit_with(call, &change_kind, reply, &operation);
+    audit_submit(call, &change_kind, note, reply, &operation);
 }

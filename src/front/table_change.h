@@ -2,10 +2,12 @@
 #ifndef GRAMME_FRONT_TABLE_CHANGE_H
 #define GRAMME_FRONT_TABLE_CHANGE_H
 
-#include "front/call.h"
+#include "front/access/audit.h"
 #include "wire/table_id.h"
 
-/* The client gets `reply`, which is RESP, once every reachable node has the change. Both views are copied. */
-void table_change_submit(struct call *call, enum table_id id, struct view change, struct view reply);
+/* The client gets `reply`, which is RESP, once every reachable node has the change. Both views are copied. The note
+ * is NULL if the change is not for the audit trail. */
+void table_change_submit(struct call *call, enum table_id id, const struct audit_note *note, struct view change,
+                         struct view reply);
 
 #endif

@@ -42,7 +42,7 @@ static void on_table(void *self, enum table_id id, uint64_t version, struct view
 }
 
 static void start_dynamodb(struct assembly *assembly, const struct dynamodb_options *options) {
-    assembly->dynamodb = service_new(assembly->core, options->log_change, options->has_encrypted_disks);
+    assembly->dynamodb = service_new(assembly->core, options->driver.audit, options->has_encrypted_disks);
     service_let_new_tables_grow(assembly->dynamodb, options->new_tables_grow);
     service_limit_stored_bytes(assembly->dynamodb, options->limits_stored_bytes);
     service_set_limits(assembly->dynamodb, shard_rate_limiter(assembly->core), &assembly->redis.enforces_table_limits);

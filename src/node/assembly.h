@@ -25,8 +25,7 @@ struct assembly {
 struct dynamodb_options {
     bool serves; /* the node has a DynamoDB port */
     struct transport_driver driver;
-    table_change_logger *log_change; /* may be NULL */
-    bool has_encrypted_disks;        /* as the operator has declared */
+    bool has_encrypted_disks; /* as the operator has declared */
     bool new_tables_grow;
     bool limits_stored_bytes; /* of a transaction */
 };

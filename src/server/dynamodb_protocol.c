@@ -2,32 +2,10 @@
 
 #include "dynamodb/transport/session.h"
 #include "front/clients.h"
+#include "server/audit_log.h"
 #include "server/connection.h"
 #include "server/hashing.h"
 #include "server/host_names.h"
-#include "server/log.h"
-
-/* These lines are an audit trail, so they are not rate-limited. A valid table name needs no escapes. */
-static void log_table_change(const struct table_change_report *report) {
-    enum { FIELD_SIZE = 160 };
-    static const char *const events[] = {
-        [TABLE_CREATED] = "table-created", [TABLE_CHANGED] = "table-changed", [TABLE_DELETED] = "table-deleted"};
-    if (report->kind == TABLE_PAUSED) {
-        log_event(CONFIG_LOG_WARNING, "table-paused",
-                  "table=%.*s meaning=\"a replica lacks the disk space for this table's restore or backfill\" "
-                  "do=\"free or add space, and it resumes; or delete the new table or index\"",
-                  (int)report->table.size, (const char *)report->table.data);
-        return;
-    }
-    char user[FIELD_SIZE];
-    char address[FIELD_SIZE];
-    log_escape(report->user, user, sizeof(user));
-    log_escape(report->address, address, sizeof(address));
-    log_event(report->kind == TABLE_DELETED ? CONFIG_LOG_WARNING : CONFIG_LOG_INFO, events[report->kind],
-              "table=%.*s operation=%s user=\"%s\" client=\"%s\" outcome=%s", (int)report->table.size,
-              (const char *)report->table.data, report->operation, user, address,
-              report->is_in_doubt ? "in-doubt" : "done");
-}
 
 /* ---- the transport's driver ---- */
 
@@ -51,9 +29,9 @@ struct dynamodb_options dynamodb_options_of(struct loop *loop) {
         .has_encrypted_disks = config->has_encrypted_disks,
         .new_tables_grow = config->new_tables_grow != 0,
         .limits_stored_bytes = config->strict_transaction_size != 0,
-        .log_change = log_table_change,
         .driver = {.self = loop,
                    .wake = driver_wake,
+                   .audit = audit_log,
                    .is_own_host = driver_is_own_host,
                    .cors_origins = view_of_string(config->dynamodb_cors_origins),
                    .cryptography = config->has_dynamodb_secret ? &hashing_cryptography : NULL,

@@ -3,6 +3,7 @@
 #include "wire/finding.h"
 #include "base/hash.h"
 #include "base/time_text.h"
+#include "base/utf8.h"
 #include "server/clock.h"
 #include "server/repeats.h"
 
@@ -182,15 +183,28 @@ void log_close(void) {
     write_kept(INT64_MAX);
 }
 
-void log_escape(struct view text, char *escaped, size_t capacity) {
+/* Some readers of logs also end a line at U+0085, U+2028 and U+2029. */
+static bool is_printable(uint32_t character) {
+    return character >= ' ' && (character < 0x7f || character > 0x9f) && character != 0x2028 && character != 0x2029;
+}
+
+size_t log_escape(struct view text, char *escaped, size_t capacity) {
     size_t used = 0;
     size_t at = 0;
-    for (; at < text.size && used + sizeof("\\\"...") <= capacity; at++) {
-        uint8_t byte = text.data[at];
-        if (byte == '"' || byte == '\\') {
+    while (at < text.size && used + UTF8_BYTES_MAX + sizeof("...") <= capacity) {
+        size_t size = 1;
+        const uint32_t character = utf8_first(view_from(text, at), &size);
+        if (character == '"' || character == '\\') {
             escaped[used++] = '\\';
         }
-        escaped[used++] = (char)(byte < ' ' ? '?' : byte);
+        if (is_printable(character) && utf8_is_valid(view_slice(text, at, size))) {
+            memcpy(escaped + used, text.data + at, size);
+            used += size;
+        } else {
+            escaped[used++] = '?';
+        }
+        at += size;
     }
     (void)snprintf(escaped + used, capacity - used, "%s", at < text.size ? "..." : "");
+    return at;
 }

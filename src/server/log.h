@@ -26,8 +26,9 @@ bool log_wants(enum config_log_level level);
 __attribute__((format(printf, 3, 4))) void log_event(enum config_log_level level, const char *event, const char *format,
                                                      ...);
 
-/* Writes the inside of a quoted logfmt value. Text that does not fit ends with "...". */
-void log_escape(struct view text, char *escaped, size_t capacity);
+/* Writes the inside of a quoted logfmt value. Text that does not fit ends with "...". Returns how many bytes of the
+ * text it has written. */
+size_t log_escape(struct view text, char *escaped, size_t capacity);
 
 /* What a line is about, so that the log's last word on it is always said. Where one event may befall it in several ways
  * that are no repetition of each other, `variant` tells them apart. NULL: there is nothing to say. */

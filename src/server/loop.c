@@ -5,7 +5,7 @@
 #include "server/script_log.h"
 #include "server/acceptor.h"
 #include "server/backup.h"
-#include "server/flush_log.h"
+#include "server/audit_log.h"
 #include "server/mode_log.h"
 #include "server/certificates.h"
 #include "server/config_rewrite.h"
@@ -281,6 +281,9 @@ static void driver_trace(void *self, const struct trace_record *record) {
     case TRACE_IMPAIRED:
     case TRACE_RECOVERED:
         log_impairment(loop, record, address);
+        break;
+    case TRACE_AUTO_JOINED:
+        audit_log_auto_join(text, address);
         break;
     case TRACE_CLOCK_OFF:
         log_clock_off(loop);
@@ -721,7 +724,7 @@ static struct front_driver front_driver_of(struct loop *loop) {
         .ask_password = driver_ask_password,
         .draw = driver_draw,
         .script_log = script_log,
-        .flush_log = flush_log,
+        .audit = audit_log,
         .cluster_nodes_refused = mode_log_cluster_nodes_refused,
         .write_secret_key = loop->node->config->has_dynamodb_secret ? dynamodb_write_secret_key : NULL,
     };

@@ -2,9 +2,11 @@
 
 #include "users/words.h"
 
+#define ID_PREFIX VIEW("GRAM")
+
 void access_key_id_write(const uint8_t random[ACCESS_KEY_RANDOM_BYTES], struct buffer *text) {
     static const char base32[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
-    buffer_append_view(text, VIEW("GRAM"));
+    buffer_append_view(text, ID_PREFIX);
     for (size_t i = 0; i < ACCESS_KEY_RANDOM_BYTES; i++) {
         buffer_append_byte(text, (uint8_t)base32[random[i] % 32]);
     }
@@ -17,6 +19,10 @@ bool access_key_id_is_valid(struct view id) {
         }
     }
     return id.size == ACCESS_KEY_ID_BYTES;
+}
+
+bool access_key_id_looks_issued(struct view id) {
+    return id.size == ACCESS_KEY_ID_BYTES && view_equal_ignoring_case(view_slice(id, 0, ID_PREFIX.size), ID_PREFIX);
 }
 
 bool rule_is_of_access_key(struct view rule) {

@@ -16,6 +16,8 @@ enum {
 
 void access_key_id_write(const uint8_t random[ACCESS_KEY_RANDOM_BYTES], struct buffer *text);
 bool access_key_id_is_valid(struct view id);
+/* Whether the id has the prefix and the length of those that access_key_id_write() makes, in any letter case. */
+bool access_key_id_looks_issued(struct view id);
 
 /* Whether the rule adds or removes an access key. */
 bool rule_is_of_access_key(struct view rule);

@@ -43,10 +43,33 @@ static bool can_join(const struct shard *shard, const struct seeker *seeker) {
            membership_find_join(&shard->roster->log, seeker->member.id) == NULL;
 }
 
+/* Another member's entry may have been chosen for that version instead. */
+static void trace_joins(struct shard *shard, uint64_t version) {
+    const struct membership *log = &shard->roster->log;
+    for (size_t i = 0; i < log->count; i++) {
+        const struct membership_event *event = &log->events[i];
+        struct member_index member;
+        if (event->lamport == version && event->kind == MEMBERSHIP_JOIN &&
+            node_id_equal(event->issuer, ring_member(shard->ring, shard->self)->id) &&
+            ring_find_member(shard->ring, event->member.id, &member)) {
+            char id[NODE_ID_TEXT_SIZE];
+            node_id_to_text(event->member.id, id);
+            shard_trace_peer(shard, TRACE_AUTO_JOINED, member, id);
+        }
+    }
+}
+
 void auto_join_tick(struct shard *shard) {
-    const struct stage *stage = shard->stage;
-    if (!shard->options.auto_join || !shard_is_first(shard) || stage->seeker_count == 0 || stage->list.count > 0 ||
-        ring_phase(shard->ring) != RING_REST || !advance_is_over(shard) || !reaches_every_member(shard)) {
+    struct stage *stage = shard->stage;
+    if (!shard->options.auto_join || !shard_is_first(shard)) {
+        return;
+    }
+    if (stage->auto_join_version != 0 && roster_version(shard) >= stage->auto_join_version) {
+        trace_joins(shard, stage->auto_join_version);
+        stage->auto_join_version = 0;
+    }
+    if (stage->seeker_count == 0 || stage->list.count > 0 || ring_phase(shard->ring) != RING_REST ||
+        !advance_is_over(shard) || !reaches_every_member(shard)) {
         return;
     }
     uint64_t gather_ms = GATHER_MS + (uint64_t)ring_rank(shard->ring, shard->self) * GATHER_MS_PER_RANK;
@@ -63,6 +86,9 @@ void auto_join_tick(struct shard *shard) {
     if (is_due) {
         zone_joins_mark(shard, entry, count);
         entry[count++] = (struct membership_event){.kind = MEMBERSHIP_MOVE};
-        (void)council_propose(shard, entry, count); /* a later tick tries again */
+        const uint64_t version = roster_version(shard) + 1;
+        if (council_propose(shard, entry, count)) { /* otherwise a later tick tries again */
+            stage->auto_join_version = version;
+        }
     }
 }

@@ -42,6 +42,7 @@ struct stage {
     uint32_t *told;         /* by member: the generation of the link by which it was told of this list */
     struct seeker *seekers; /* STAGE_SEEKERS_MOST */
     uint32_t seeker_count;
+    uint64_t auto_join_version; /* of the entry that auto_join.c has proposed; 0: none */
     enum stage_step step;
     struct membership_event entry[STAGE_CHANGES_MOST + 1]; /* that is being chosen, or was: of `base` + 1 */
     size_t entry_count;

@@ -34,6 +34,7 @@ enum trace_kind {
     TRACE_PRUNED,            /* an owner drops an entry of a key's vector: key, dot: the entry, object before */
     TRACE_FORGOTTEN,         /* an owner forgets writers of a collection part, or the part: key, object before */
     TRACE_MEMBERSHIP,        /* another version of the membership log was adopted */
+    TRACE_AUTO_JOINED,       /* this node has admitted peer without an operator; text: its id */
     TRACE_KEYSPACES,         /* a shard goes by a later table of keyspaces */
     TRACE_USERS,             /* a shard goes by a later table of users */
     TRACE_USERS_UNCONFIRMED, /* clients come in though too few members were heard to know that no later one exists */

@@ -205,7 +205,7 @@ void api_delete_backup(struct api_call *call) {
         backup->is_deleting = true;
         const struct result result = catalogue_swap(&call->tables->catalogue, &call->task, backup->name, before,
                                                     table_encode(backup, call->arena));
-        call_log_change(call, TABLE_CHANGED, backup->origin.table_name, result.outcome);
+        call_log_change(call, AUDIT_TABLE_CHANGED, backup->origin.table_name, result.outcome);
         if (call_check_swap(call, &result)) {
             write_description(call, backup);
             tables_start_change(call->tables, backup->name);

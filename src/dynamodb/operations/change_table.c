@@ -54,7 +54,7 @@ static struct table *change(struct api_call *call, struct view name, table_edit 
         }
         struct result result = catalogue_swap(&call->tables->catalogue, &call->task, table->name, before,
                                               table_encode(table, call->arena));
-        call_log_change(call, table->is_deleting ? TABLE_DELETED : TABLE_CHANGED, name, result.outcome);
+        call_log_change(call, table->is_deleting ? AUDIT_TABLE_DELETED : AUDIT_TABLE_CHANGED, name, result.outcome);
         if (result.outcome == OUTCOME_DONE && table->version != version) {
             result = tables_publish_schema(&call->task, table);
             tables_start_change(call->tables, table->name);

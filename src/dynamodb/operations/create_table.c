@@ -87,11 +87,15 @@ void api_create_table(struct api_call *call) {
     if (!read_table(call, &table) || !call_may(call, API_ADMINISTERS, table.name)) {
         return;
     }
+    const bool had_keyspace = catalogue_exists(call->task.scheduler->core);
     struct result result = catalogue_create(&call->task);
+    if (!had_keyspace && catalogue_exists(call->task.scheduler->core)) {
+        call_log_change(call, AUDIT_KEYSPACES_CHANGED, VIEW(""), OUTCOME_DONE);
+    }
     if (result.outcome == OUTCOME_DONE) {
         result = catalogue_swap(&call->tables->catalogue, &call->task, table.name, VIEW(""),
                                 table_encode(&table, call->arena));
-        call_log_change(call, TABLE_CREATED, table.name, result.outcome);
+        call_log_change(call, AUDIT_TABLE_CREATED, table.name, result.outcome);
     }
     if (result.outcome == OUTCOME_UNCHANGED) {
         (void)api_fail(call, API_IN_USE, FORMAT(call->arena, "Table already exists: %", table.name));

@@ -182,7 +182,7 @@ bool call_begin_snapshot(struct api_call *call, struct table *table, struct tabl
         return false;
     }
     const struct result result = snapshot_begin(call->tables, &call->task, table, source);
-    call_log_change(call, table_is_backup(table) ? TABLE_CHANGED : TABLE_CREATED,
+    call_log_change(call, table_is_backup(table) ? AUDIT_TABLE_CHANGED : AUDIT_TABLE_CREATED,
                     table_is_backup(table) ? table->origin.table_name : table->name, result.outcome);
     if (!call_check_swap(call, &result)) {
         return false;

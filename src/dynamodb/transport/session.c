@@ -1,5 +1,6 @@
 #include "dynamodb/transport/session.h"
 
+#include "users/access_key.h"
 #include "base/ascii.h"
 #include "base/heap.h"
 #include "dynamodb/transport/gzip.h"
@@ -126,9 +127,37 @@ static void skip_request(struct http_session *session) {
     drop_body(session);
 }
 
+/* The id of a key is reported only if Gramme may have issued it. Anything else could be a misplaced secret. */
+static void report_failed_login(const struct http_session *session, enum rejection rejection) {
+    static const char *const reasons[REJECTION_COUNT] = {
+        [REJECT_INCOMPLETE_SIGNATURE] = "the signature is malformed",
+        [REJECT_INVALID_SIGNATURE] = "the signature is wrong, or its date is not current",
+        [REJECT_UNKNOWN_KEY] = "the access key is unknown, or its user is off",
+        [REJECT_NO_SECRET] = "this node has no dynamodb-secret",
+        [REJECT_STRANGER] = "the access key is unknown, and the client is on another machine",
+    };
+    audit_logger *audit = session->transport->options.driver.audit;
+    if (audit == NULL || reasons[rejection] == NULL) {
+        return;
+    }
+    /* After a malformed signature, the identity is still that of the previous request. */
+    const struct identity *identity = &session->identity;
+    const struct view id = rejection != REJECT_INCOMPLETE_SIGNATURE ? identity->signed_as.key_id : VIEW("");
+    const bool has_key = id.size > 0 && identity->has_key;
+    const bool is_issued = access_key_id_is_valid(id) && access_key_id_looks_issued(id);
+    audit(&(struct audit_record){.event = AUDIT_LOGIN_FAILED,
+                                 .outcome = AUDIT_FAILED,
+                                 .command = VIEW("DynamoDB"),
+                                 .subject = has_key || is_issued ? id : VIEW(""),
+                                 .user = has_key ? buffer_view(&identity->user_name) : VIEW(""),
+                                 .address = buffer_view(&session->address),
+                                 .why = reasons[rejection]});
+}
+
 static void reject(struct http_session *session, enum rejection rejection, struct view message) {
     const struct reply_options options = next_reply(session);
     session->transport->rejections[rejection]++;
+    report_failed_login(session, rejection);
     http_reply_write_rejection(&session->output, &options, rejection, message);
     skip_request(session);
 }

@@ -14,6 +14,7 @@ struct transport_driver {
     void (*wake)(void *self, void *handle);
     /* Whether the value of a Host header names this node. NULL: every value does. */
     bool (*is_own_host)(void *self, struct view host);
+    audit_logger *audit;                     /* may be NULL */
     const struct cryptography *cryptography; /* NULL if the node has no `dynamodb-secret` */
     struct secret secret;
     struct view cors_origins; /* of the web pages that may send requests, separated by commas */

@@ -27,7 +27,8 @@ static void submit_rule(struct call *call, struct view name, struct view prefix,
     buffer_append_view(&rule, id);
     const struct view word = buffer_view(&rule);
     users_change_encode(&change, &(struct users_change){.name = name, .words = &word, .count = 1});
-    table_change_submit(call, TABLE_USERS, buffer_view(&change), reply);
+    const struct audit_note note = {.event = AUDIT_ACCESS_KEYS_CHANGED, .subject = id};
+    table_change_submit(call, TABLE_USERS, &note, buffer_view(&change), reply);
     buffer_release(&rule);
     buffer_release(&change);
 }

@@ -233,7 +233,8 @@ static void submit_change(struct call *call, const struct users_change *change, 
     struct buffer *encoding = &call->front->encoding;
     buffer_clear(encoding);
     users_change_encode(encoding, change);
-    table_change_submit(call, TABLE_USERS, buffer_view(encoding), reply);
+    table_change_submit(call, TABLE_USERS, &(struct audit_note){.event = AUDIT_USERS_CHANGED}, buffer_view(encoding),
+                        reply);
 }
 
 /* It names a password, or the SHA-256 of one, and not what the table keeps of it. */

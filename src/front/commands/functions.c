@@ -10,6 +10,8 @@
 #include "rdb/payload.h"
 #include "rdb/writer.h"
 
+static const struct audit_note change_note = {.event = AUDIT_FUNCTIONS_CHANGED};
+
 /* ---- loading ---- */
 
 enum {
@@ -108,7 +110,7 @@ void run_function_load(struct call *call) {
         CALL_ERROR_OF(call, VIEW("ERR Library '"), name, VIEW("' already exists"));
     } else if (add_library(&loading, code)) {
         resp_write_bulk(&reply, name);
-        table_change_submit(call, TABLE_FUNCTIONS, buffer_view(&loading.change), buffer_view(&reply));
+        table_change_submit(call, TABLE_FUNCTIONS, &change_note, buffer_view(&loading.change), buffer_view(&reply));
     }
     buffer_release(&reply);
     buffer_release(&loading.change);
@@ -157,7 +159,7 @@ void run_function_restore(struct call *call) {
     } else if (policy > FUNCTIONS_FLUSH) {
         call_error(call, VIEW("ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE."));
     } else if (!call_must_wait_alone(call) && add_payload(&loading, call->arguments[2])) {
-        table_change_submit(call, TABLE_FUNCTIONS, buffer_view(&loading.change), VIEW("+OK\r\n"));
+        table_change_submit(call, TABLE_FUNCTIONS, &change_note, buffer_view(&loading.change), VIEW("+OK\r\n"));
     }
     buffer_release(&loading.change);
 }
@@ -178,7 +180,7 @@ void run_function_delete(struct call *call) {
     buffer_clear(change);
     write_u8(change, FUNCTIONS_DELETE);
     write_bytes(change, call->arguments[2]);
-    table_change_submit(call, TABLE_FUNCTIONS, buffer_view(change), VIEW("+OK\r\n"));
+    table_change_submit(call, TABLE_FUNCTIONS, &change_note, buffer_view(change), VIEW("+OK\r\n"));
 }
 
 void run_function_flush(struct call *call) {
@@ -191,7 +193,7 @@ void run_function_flush(struct call *call) {
         return;
     }
     if (may_have_libraries(call->front)) {
-        table_change_submit(call, TABLE_FUNCTIONS, view_of(&change, 1), VIEW("+OK\r\n"));
+        table_change_submit(call, TABLE_FUNCTIONS, &change_note, view_of(&change, 1), VIEW("+OK\r\n"));
     } else {
         call_ok(call);
     }

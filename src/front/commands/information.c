@@ -1,6 +1,7 @@
 /* What a node tells of its settings, its clock and its cluster: CONFIG, TIME, CLUSTER. INFO is in info.c. */
 #include "base/pattern.h"
 #include "base/units.h"
+#include "front/access/audit.h"
 #include "front/commands/commands.h"
 #include "front/commands/keyspaces.h"
 #include "front/monitoring/latency.h"
@@ -89,6 +90,7 @@ void run_config_get(struct call *call) {
     buffer_append_view(call->reply, buffer_view(settings.reply));
 }
 
+static const struct audit_note settings_note = {.event = AUDIT_SETTINGS_CHANGED};
 static const struct pending_kind ok_kind = ASKS_THREADS(threads_finish_ok);
 
 static bool is_named(const struct latency_bounds *setting, struct view name) {
@@ -293,8 +295,11 @@ void run_config_set(struct call *call) {
         write_u8(question, (uint8_t)setting);
         write_u64(question, (uint64_t)number);
     }
-    if (renews && !renew_files(call)) {
+    if (call_must_wait_alone(call) || (renews && !renew_files(call))) {
         return;
+    }
+    if (seen != 0 || renews) {
+        audit_now(call, &settings_note);
     }
     call_ask_threads(call, &ok_kind, buffer_view(question));
 }
@@ -318,6 +323,7 @@ void run_config_rewrite(struct call *call) {
     if (problem != NULL) {
         call_error(call, view_of_string(problem));
     } else {
+        audit_now(call, &settings_note);
         call_ok(call);
     }
 }

@@ -1,5 +1,6 @@
 /* Commands on keys whatever they hold: deleting, counting, expiry. As in Redis 7.0. */
 #include "front/transactions/atomic_writes.h"
+#include "front/access/audit.h"
 #include "front/commands/commands.h"
 #include "front/access/users.h"
 #include "types/type_call.h"
@@ -201,31 +202,7 @@ void run_persist(struct call *call) {
 
 /* ---- FLUSHALL, FLUSHDB ---- */
 
-static void report_flush(const struct front *front, const struct session *session, bool is_of_all, struct view error) {
-    if (front->port.driver.flush_log != NULL && !session->is_on_copies) {
-        front->port.driver.flush_log(&(struct flush_report){
-            .is_of_all = is_of_all,
-            .database = session->database,
-            .user = session_user_name(session),
-            .address = blob_view(&session->address),
-            .client_name = blob_view(&session->name),
-            .error = error,
-        });
-    }
-}
-
-static void finish_flushall(struct answer *answer) {
-    if (answer_is_good(answer)) {
-        resp_write_raw(answer->reply, VIEW("+OK\r\n"));
-    } else {
-        report_flush(answer->front, answer->pending->session, answer->pending->option != 0,
-                     answer->result->outcome == OUTCOME_INDOUBT
-                         ? VIEW("the outcome is unknown; the keys may be deleted")
-                         : VIEW("it was refused; nothing was deleted"));
-    }
-}
-
-static const struct pending_kind flushall_kind = {.finish = finish_flushall, .is_alone = true};
+static const struct pending_kind flush_kind = AUDITED(finish_with_ok);
 
 /* ASYNC and SYNC are one: it is answered when nothing shows a key any more, and the space comes back by and by. */
 void run_flushall(struct call *call) {
@@ -237,7 +214,12 @@ void run_flushall(struct call *call) {
         uint16_t database = htole16((uint16_t)(1u << call->session->database));
         bool is_of_all = view_equal(view_of_string(call->command->name), VIEW("flushall"));
         struct view databases = is_of_all ? (struct view){0} : view_of(&database, sizeof(database));
-        report_flush(call->front, call->session, is_of_all, (struct view){0});
-        call_submit(call, &flushall_kind, is_of_all, &(struct operation){.kind = OPERATION_FLUSH, .value = databases});
+        uint8_t digits[DECIMAL_BYTES_MOST];
+        const struct view number = view_of(digits, (size_t)(decimal_store(digits, call->session->database) - digits));
+        const struct view subject = is_of_all ? VIEW("all") : number;
+        audit_now(call, &(struct audit_note){.event = AUDIT_FLUSH_REQUESTED, .subject = subject});
+        const struct audit_note failure = {.event = AUDIT_FLUSH_FAILED, .subject = subject, .reports_failure = true};
+        audit_submit(call, &flush_kind, &failure, VIEW(""),
+                     &(struct operation){.kind = OPERATION_FLUSH, .value = databases});
     }
 }

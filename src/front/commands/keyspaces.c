@@ -2,6 +2,7 @@
 #include "front/commands/keyspaces.h"
 
 #include "base/units.h"
+#include "front/access/audit.h"
 #include "front/commands/commands.h"
 #include "ring/keyspace_name.h"
 
@@ -9,7 +10,7 @@ void run_gramme_keyspaces(struct call *call) {
     call->front->port.keyspaces(call->front->port.self, call_protocol(call), call->reply);
 }
 
-static const struct pending_kind change_kind = {.finish = finish_with_ok, .is_alone = true};
+static const struct pending_kind change_kind = AUDITED(finish_with_ok);
 
 static bool read_quorum(struct call *call, size_t argument, bool may_be_none, uint8_t *ret) {
     int64_t number;
@@ -142,7 +143,7 @@ void submit_keyspace_change(struct call *call, const struct keyspace_change *cha
     keyspace_change_encode(encoding, change);
     struct operation operation = {.kind = OPERATION_KEYSPACES,
                                   .value = arena_copy(call->turn->arena, buffer_view(encoding))};
-    call_submit(call, &change_kind, 0, &operation);
+    audit_submit(call, &change_kind, &(struct audit_note){.event = AUDIT_KEYSPACES_CHANGED}, VIEW(""), &operation);
 }
 
 static bool read_prefix(struct call *call, struct keyspace *keyspace) {

@@ -1,5 +1,6 @@
 /* AUTH and HELLO: a connection becomes a user, and chooses the protocol. */
 #include "base/redis_version.h"
+#include "front/access/audit.h"
 #include "front/commands/commands.h"
 #include "front/access/denials.h"
 #include "front/access/passwords.h"
@@ -46,6 +47,7 @@ static bool log_in(struct call *call, struct view name, struct view password) {
         session_become(front, call->session, name, answer.word);
     } else if (is_answered) {
         denials_add_password(front, call->session, call->turn->wall, call->arguments[0], name);
+        audit_failed_login(call, name);
         call_error(call, VIEW("WRONGPASS invalid username-password pair or user is disabled."));
     }
     return is_in;

@@ -1,17 +1,21 @@
 /* GRAMME.MEMBERS: the members of the cluster, told and changed (admin/operator.h). */
 #include "base/ascii.h"
+#include "front/access/audit.h"
 #include "front/commands/commands.h"
 #include "wire/members_message.h"
 #include "wire/stage_message.h"
 #include "front/transactions/call_apply.h"
 
-static const struct pending_kind change_kind = {.finish = finish_with_ok, .is_alone = true};
+static const struct pending_kind change_kind = AUDITED(finish_with_ok);
 static const struct pending_kind text_kind = {.finish = finish_with_bulk, .is_alone = true};
 
 static void submit(struct call *call, const struct pending_kind *kind, const struct buffer *value) {
     struct operation operation = {.kind = OPERATION_MEMBERS,
                                   .value = arena_copy(call->turn->arena, buffer_view(value))};
-    call_submit(call, kind, 0, &operation);
+    /* A commit can fail after it has declared a member dead. */
+    const struct audit_note note = {.event = AUDIT_MEMBERS_CHANGED,
+                                    .reports_failure = call->command->run == run_gramme_members_commit};
+    audit_submit(call, kind, kind == &change_kind ? &note : NULL, VIEW(""), &operation);
 }
 
 void run_gramme_members(struct call *call) {
