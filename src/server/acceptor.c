@@ -139,7 +139,8 @@ static const struct {
                              "another program is using this port, perhaps the 'http-port' of another node on this "
                              "machine; change that port, or the client address in this node's 'member' line"},
     [LISTENS_FOR_CLUSTER_CLIENTS] =
-        {"cluster clients", "another program is using this port; stop it, or change 'moved-port-offset' on all nodes"},
+        {"cluster clients", "another program is using the port for Redis Cluster clients, which is 'moved-port-offset' "
+                            "above the client port; stop it, or set another offset on all nodes"},
     [LISTENS_FOR_DYNAMODB] = {"dynamodb", "another program is using this port; stop it, or change 'dynamodb-port'"},
     [LISTENS_FOR_PEERS] =
         {"peers",
@@ -155,11 +156,6 @@ bool listening_add(struct listening *listening, const char *address, uint32_t po
     uint16_t port;
     if (!config_split_address(address, host, &port)) {
         log_event(failure, "listen-failed", "address=%s why=\"the address is not of the form HOST:PORT\"", address);
-        return false;
-    }
-    if (port + port_offset > UINT16_MAX) {
-        log_event(CONFIG_LOG_ERROR, "listen-failed",
-                  "address=%s why=\"adding moved-port-offset %u gives a port above 65535\"", address, port_offset);
         return false;
     }
     port = (uint16_t)(port + port_offset);

@@ -73,7 +73,8 @@ static bool load(struct certificates *certificates, char ret_problem[TLS_PROBLEM
         tls_credentials_release(credentials);
         (void)snprintf(ret_problem, TLS_PROBLEM_SIZE,
                        "%s: it does not name this node; tls-peers needs the subject alternative name "
-                       "gramme:CLUSTER-ID/NODE-ID with the ids in this configuration, which 'gramme cert node' adds",
+                       "gramme:CLUSTER-ID/NODE-ID with the ids in this configuration, which 'gramme cert node' adds; "
+                       "if the certificate is only for clients, set 'tls-peers no' on all nodes",
                        certificates->options.certificate_file);
         return false;
     }

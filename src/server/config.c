@@ -44,21 +44,6 @@ static bool take_shape(struct parser *parser) {
     return true;
 }
 
-/* Clients of Redis Cluster ask every node and add up: they need ports where each tells of its own. */
-static bool finish_answers(struct parser *parser) {
-    if (parser->config.redis_mode == REDIS_MODE_SINGLE) {
-        /* A single server lists all its keys, and has no cluster clients. */
-        return settings_line_of(parser, "answers-for") != 0 ||
-               settings_read_value(parser, "answers-for", VIEW("cluster"));
-    }
-    if (parser->config.answers_for == CONFIG_ANSWERS_FOR_NODE || parser->config.moved_port_offset != 0) {
-        return true;
-    }
-    parser->line = settings_line_of(parser, "answers-for");
-    return parser_fail(parser, "answers-for cluster also needs moved-port-offset, for example 5000: Redis Cluster "
-                               "clients ask every node, so they need a port where each node reports only its own keys");
-}
-
 static bool parse_all(struct parser *parser, struct view text) {
     struct view line;
     while (line_take(&text, &line)) {
@@ -72,8 +57,9 @@ static bool parse_all(struct parser *parser, struct view text) {
         return false;
     }
     parser->config.has_dynamodb_secret = settings_line_of(parser, "dynamodb-secret") != 0;
-    return settings_check_presence(parser) && finish_answers(parser) && finish_regions(parser) && take_shape(parser) &&
-           finish_tls(parser) && finish_members(parser) && finish_keyspaces(parser) && parser_settle_doubt(parser);
+    return settings_check_presence(parser) && finish_regions(parser) && take_shape(parser) && finish_tls(parser) &&
+           finish_members(parser) && finish_moved_port(parser) && finish_keyspaces(parser) &&
+           parser_settle_doubt(parser);
 }
 
 enum sources { TEXT_ONLY, ENVIRONMENT_AND_TEXT };

@@ -27,6 +27,8 @@ enum config_empty_folder { CONFIG_EMPTY_FOLDER_REFILL, CONFIG_EMPTY_FOLDER_STOP,
 
 enum config_answers { CONFIG_ANSWERS_FOR_NODE, CONFIG_ANSWERS_FOR_CLUSTER };
 
+enum { CONFIG_MOVED_PORT_OFFSET = 5000 }; /* the default */
+
 extern const char *const redis_mode_names[]; /* ends with NULL */
 
 enum config_storage { CONFIG_STORAGE_ROCKSDB, CONFIG_STORAGE_MEMORY };

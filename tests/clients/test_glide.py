@@ -11,8 +11,7 @@ from test_clients import HERE, INSTALLED, install_npm_clients
 
 def test_glide_takes_several_addresses_as_the_guide_says():
     install_npm_clients()
-    settings = {"answers-for": "cluster", "moved-port-offset": harness.DEV_MOVED_PORT_OFFSET}
-    with harness.Cluster(3, settings=settings) as cluster:
+    with harness.Cluster(3) as cluster:
         nodes = {str(node.port): node for node in cluster.nodes}
         with subprocess.Popen(["node", os.path.join(HERE, "glide.js"), *nodes], text=True, stdin=subprocess.PIPE,
                               stdout=subprocess.PIPE, preexec_fn=harness.die_with_parent,

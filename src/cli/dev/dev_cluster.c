@@ -91,7 +91,7 @@ static void name_nodes(struct dev_cluster *cluster, uint32_t base_port) {
         name_socket(node);
         node->client_port = (uint16_t)(base_port + i);
         node->http_port = port_for_page(loopback, node->client_port, NULL, 0);
-        node->moved_port = (uint16_t)(base_port + i + DEV_MOVED_PORT_STEP);
+        node->moved_port = (uint16_t)(base_port + i + CONFIG_MOVED_PORT_OFFSET);
         node->peer_port = (uint16_t)(base_port + i + DEV_PEER_PORT_STEP);
     }
 }
@@ -223,7 +223,6 @@ static void write_config(struct buffer *text, const struct dev_cluster *cluster,
                   (unsigned long long)(memory_of_machine() / 3 / cluster->node_count >> 20) + 1);
     buffer_printf(text, "empty-folder stop\n");
     buffer_printf(text, "redis-mode %s\n", shape->redis_mode != NULL ? shape->redis_mode : "standalone");
-    buffer_printf(text, "answers-for cluster\nmoved-port-offset %u\n", (unsigned)DEV_MOVED_PORT_STEP);
     for (uint32_t i = 0; i < cluster->node_count; i++) {
         buffer_printf(text, "member %s %s%slocal 1 127.0.0.1:%u 127.0.0.1:%u\n", birth->nodes[i],
                       cluster->nodes[i].region, cluster->region_count > 0 ? "/" : "", cluster->nodes[i].client_port,

@@ -7,9 +7,8 @@
 
 #include <limits.h>
 
-/* From the port for clients to that for clients of Redis Cluster, and to that for other nodes. That of the page:
- * cli/setup/ports.h. */
-enum { DEV_MOVED_PORT_STEP = 5000, DEV_PEER_PORT_STEP = 10000 };
+/* From the port for clients to that for other nodes. That of the page: cli/setup/ports.h. */
+enum { DEV_PEER_PORT_STEP = 10000 };
 enum { DEV_DYNAMODB_PORT_STEP = 2000 };
 
 /* A node's unix-socket, in its folder. */

@@ -196,7 +196,6 @@ static bool set_default_ports(struct parser *parser) {
     return set_default_port(parser, "listen-clients", "*:", 0) &&
            set_default_port(parser, "listen-peers", "*:", PEER_PORT_OFFSET) &&
            (has(parser, "listen-http") || set_default_port(parser, "http-port", "", HTTP_PORT_OFFSET)) &&
-           set_default(parser, "moved-port-offset", "5000") && set_default(parser, "answers-for", "cluster") &&
            set_default_path(parser, "unix-socket", "clients.sock");
 }
 

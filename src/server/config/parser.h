@@ -100,6 +100,7 @@ bool parse_password(struct parser *parser, struct view password);
 bool finish_regions(struct parser *parser);
 bool finish_tls(struct parser *parser);
 bool finish_members(struct parser *parser);
+bool finish_moved_port(struct parser *parser);
 bool finish_keyspaces(struct parser *parser);
 
 #endif

@@ -48,8 +48,8 @@ static const struct description discovery[] = {
          "client port, 7001 by default. The HTTP, Redis Cluster and peer ports are 1000, 5000 and 10000 above it.\n"
          "The setting replaces `node-id`, `member`, `seed`, `tls-cert-file` and `tls-key-file`. It needs "
          "`cluster-secret` or `tls-ca-key-file`, and derives `cluster-id` from that and from `DOMAIN` unless you set "
-         "one. It also changes some defaults: the node listens on all addresses, requires TLS, answers for the "
-         "cluster, keeps its data in `/var/lib/gramme`, and has the socket `clients.sock` there."},
+         "one. It also changes some defaults: the node listens on all addresses, requires TLS, "
+         "keeps its data in `/var/lib/gramme`, and has the socket `clients.sock` there."},
     {"founders", .text = "How many nodes create the cluster, counted from number 0. All of them must be running at "
                          "first. Leave the value as it is when the cluster grows."},
     {"node-name", .syntax = "node-name NAME-NUMBER",
@@ -210,17 +210,21 @@ static const struct description network[] = {
      .text = "A socket for the node's operator, created with mode 0660. Anyone who can open it has every permission, "
              "without a password. `gramme cluster status --config FILE` connects through it."},
     {"moved-port-offset",
-     .text = "Opens a second port for Redis Cluster clients, this far above the port where the node listens for "
-             "clients. On that port the node behaves like a Redis Cluster node, and answers `MOVED` for keys that it "
-             "does not store. 0 opens no second port. Use the same value on all nodes."},
-    {"answers-for", .text = "What `SCAN`, `KEYS`, `DBSIZE`, `RANDOMKEY` and `PUBSUB` cover on the ordinary client "
-                            "port: only this node's share, or the whole cluster. `cluster` needs `moved-port-offset`. "
-                            "`gramme init` and `gramme dev` set both. See [Compatibility](../guide/compatibility.md)."},
+     .text =
+         "The port for Redis Cluster clients is this far above the client port. There the node behaves like a Redis "
+         "Cluster node, and answers `MOVED` for keys that it does not store. A node does not start if that port is "
+         "taken or above 65535. 0 opens no second port, and needs `redis-mode single` or `answers-for node`. Use "
+         "the same value on all nodes."},
+    {"answers-for",
+     .text = "What `SCAN`, `KEYS`, `DBSIZE`, `RANDOMKEY` and `PUBSUB` cover on the ordinary client port: the whole "
+             "cluster, or only this node's share. With `cluster`, `CLUSTER SLOTS` sends Redis Cluster clients to the "
+             "second port. With `node`, they stay on the ordinary port, and other clients must ask every node. See "
+             "[Compatibility](../guide/compatibility.md)."},
     {"redis-mode",
      .text = "What kind of Redis server the ordinary client port appears to be. With `standalone`, `INFO` and `HELLO` "
              "report that mode, `CLUSTER NODES` fails, and `CLIENT LIST`, `KILL` and `UNBLOCK` cover all nodes of the "
-             "region. With `single`, all cluster commands fail too, `cluster_enabled` is 0, and `answers-for` defaults "
-             "to `cluster` even without `moved-port-offset`. `gramme init` and `gramme dev` set `standalone` unless "
+             "region. With `single`, all cluster commands fail too, and `cluster_enabled` is 0. "
+             "`gramme init` and `gramme dev` set `standalone` unless "
              "you pass `--redis-mode`. Use the same value on all nodes. See "
              "[Compatibility](../guide/compatibility.md#the-reported-mode)."},
     {"sentinel-names", .syntax = "sentinel-names NAME[,NAME...]", .default_text = "`mymaster`",
@@ -296,6 +300,8 @@ static const struct description security[] = {
     {"tls-auth-clients-user", .text = "With `uri`, a client is logged in as the user that its certificate names, and "
                                       "needs no password. `gramme cert client` creates such certificates."},
     {"tls-peers",
+     .default_text = ", but `require` if the node has a certificate and `tls-ca-cert-file`, and its peer address is "
+                     "not on loopback",
      .text = "Whether nodes use TLS with each other. With `accept`, the node connects without TLS and accepts both "
              "kinds of connection. With `prefer`, it connects with TLS and accepts both. With `require`, it uses only "
              "TLS. The two middle values let a running cluster switch to TLS without downtime."},

@@ -377,11 +377,8 @@ static const struct setting settings[] = {
      .is_live = true},
     {"background-latency-ms", TIME(config.background_latency_ms, UNIT_MS, 1, 60000, 50)},
     {"bootstrap-rate-limit", SIZE(config.bootstrap_bytes_per_s, 0, 0), .is_live = true},
-    {"moved-port-offset", NUMBER(config.moved_port_offset, 0, 60000, 0)},
-    {"answers-for", CHOICE(config.answers_for, answers_for_names, CONFIG_ANSWERS_FOR_NODE),
-     .hint = "SCAN, KEYS, DBSIZE, RANDOMKEY and PUBSUB cover only the node that is asked, so clearing a cache by "
-             "pattern misses the other nodes' keys; add 'answers-for cluster' and 'moved-port-offset 5000' on all "
-             "nodes to cover the whole cluster"},
+    {"moved-port-offset", NUMBER(config.moved_port_offset, 0, 60000, CONFIG_MOVED_PORT_OFFSET)},
+    {"answers-for", CHOICE(config.answers_for, answers_for_names, CONFIG_ANSWERS_FOR_CLUSTER)},
     {"redis-mode", CHOICE(config.redis_mode, redis_mode_names, REDIS_MODE_CLUSTER)},
     {"sentinel-names", .read = read_master_names, .show = show_text, .place = {PLACE(config.sentinel_names)}},
     {"ordering", CHOICE(config.ordering, ordering_names, ORDERING_BULK)},

@@ -8,16 +8,30 @@ static bool fail_at(struct parser *parser, const char *setting, const char *why)
 }
 
 /* A node that is none of the members is refused elsewhere. */
-static bool own_clients_are_local(const struct config *config) {
-    if (config->listen_clients[0] != '\0') {
-        return config_is_loopback(config->listen_clients);
-    }
+static const struct member *own_member(const struct config *config) {
     for (size_t i = 0; i < config->member_count; i++) {
         if (node_id_equal(config->members[i].id, config->node)) {
-            return config_is_loopback(config->members[i].client_address);
+            return &config->members[i];
         }
     }
-    return true;
+    return NULL;
+}
+
+static bool listens_on_loopback(const char *listen_address, const char *member_address) {
+    return config_is_loopback(listen_address[0] != '\0' ? listen_address : member_address);
+}
+
+/* A node that has the files for TLS uses it on every port that other machines can reach. */
+static void set_defaults(struct parser *parser, const struct member *own) {
+    struct config *config = &parser->config;
+    if (settings_line_of(parser, "tls-clients") == 0) {
+        const bool is_local = listens_on_loopback(config->listen_clients, own->client_address);
+        config->tls.clients = is_local ? CONFIG_DEMAND_OPTIONAL : CONFIG_DEMAND_YES;
+    }
+    if (settings_line_of(parser, "tls-peers") == 0 && config->tls.authority[0] != '\0' &&
+        !listens_on_loopback(config->listen_peers, own->peer_address)) {
+        config->tls.peers = CONFIG_PEERS_REQUIRE;
+    }
 }
 
 bool finish_tls(struct parser *parser) {
@@ -48,8 +62,9 @@ bool finish_tls(struct parser *parser) {
             parser, "tls-peers",
             "needs tls-cert-file, tls-key-file and tls-ca-cert-file, the authority that signs node certificates");
     }
-    if (has_certificate && settings_line_of(parser, "tls-clients") == 0) {
-        tls->clients = own_clients_are_local(&parser->config) ? CONFIG_DEMAND_OPTIONAL : CONFIG_DEMAND_YES;
+    const struct member *own = own_member(&parser->config);
+    if (has_certificate && own != NULL) {
+        set_defaults(parser, own);
     }
     return true;
 }

@@ -12,7 +12,7 @@ from backup.test_backup import DAY_MS, Folder, address, back_up
 from backup.test_backup_guarantees import ACCOUNTS, PAY
 from backup.test_collected_backups import ALONE, collect, restore, result_of, run
 from backup.test_restore_in_place import collections, describe, expect
-from harness import BINARY, DEV_MOVED_PORT_OFFSET, LINEARIZABLE, Cluster, encode, replies, run_tests, wait_until
+from harness import BINARY, LINEARIZABLE, Cluster, encode, replies, run_tests, wait_until
 
 RENAMED_ELEMENTS_MAX = 131072
 
@@ -43,7 +43,7 @@ def test_a_backup_under_transfers_has_all_keys_and_the_right_total():
         assert sum(map(int, node.ask("MGET", *ACCOUNTS))) == 0
         expect(node, {3: before})
 
-    settings = {**LINEARIZABLE, "shards": 2, "answers-for": "cluster", "moved-port-offset": DEV_MOVED_PORT_OFFSET}
+    settings = {**LINEARIZABLE, "shards": 2}
     with Folder() as folder, Cluster(3, settings=settings) as cluster:
         node = cluster.nodes[0]
         run(node, [*[["SET", account, 0] for account in ACCOUNTS], ["SELECT", 3], *collections("", 6, "")])

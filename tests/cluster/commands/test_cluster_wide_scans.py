@@ -13,13 +13,13 @@ from redis.cluster import ClusterNode, RedisCluster
 
 from harness import BINARY, WAIT_SECONDS, Cluster, Resp, encode, free_ports, replies, run_tests, wait_until
 
-OFFSET = 8  # within the ports that the harness keeps for one cluster
-SETTINGS = {"moved-port-offset": OFFSET, "answers-for": "cluster", "partitions": 64}
+OFFSET = 5000  # the default
+SETTINGS = {"partitions": 64}
 
 
 class OneAddress(Cluster):
     def __init__(self, nodes, **settings):
-        super().__init__(nodes, settings={**SETTINGS, **settings}, room=OFFSET, start=False)
+        super().__init__(nodes, settings={**SETTINGS, **settings}, room=8, start=False)
         self.start()
 
 

@@ -93,7 +93,7 @@ def test_types_are_told_apart():
 
 
 def live_through(kind):
-    with Cluster(4, settings={"storage": kind, "partitions": 256}) as cluster:
+    with Cluster(4, settings={"answers-for": "node", "storage": kind, "partitions": 256}) as cluster:
         nodes = cluster.nodes
         keys = [f"key:{index}" for index in range(KEYS)]
         fill(nodes[0], keys)
@@ -153,7 +153,7 @@ def test_in_memory():
 
 def test_what_stays_is_told_whatever_comes_and_goes():
     """Keys that are there throughout a scan are in it, under a load of others."""
-    with Cluster(3, settings={"storage": "memory", "partitions": 256}) as cluster:
+    with Cluster(3, settings={"answers-for": "node", "storage": "memory", "partitions": 256}) as cluster:
         stay = [f"stay:{index}" for index in range(2000)]
         fill(cluster.nodes[0], stay)
         wait_until(lambda: count_or_loading(cluster.nodes) == len(stay), "every owner has every key")

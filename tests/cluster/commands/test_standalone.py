@@ -12,7 +12,7 @@ OFFSET = 4
 def start_cluster():
     """The last node has the configuration of an earlier release."""
     standalone = {"redis-mode": "standalone"}
-    settings = {"storage": "memory", "shards": 2, "answers-for": "cluster", "moved-port-offset": OFFSET}
+    settings = {"storage": "memory", "shards": 2, "moved-port-offset": OFFSET}
     return Cluster(3, settings=settings, node_settings={0: standalone, 1: standalone}, room=OFFSET)
 
 

@@ -26,7 +26,7 @@ def test_a_killed_node_is_dead_and_comes_back():
         incarnation = verdicts(first)[third.port][1]
         third.kill()
         wait_until(lambda: all_say([first, second], third, "dead"), "dead")
-        wait_until(lambda: any(f":{third.port}@" in line and "fail" in line.split()[2].split(",")
+        wait_until(lambda: any(line.startswith(third.id) and "fail" in line.split()[2].split(",")
                                for line in first.ask("CLUSTER", "NODES").decode().splitlines()), "flagged as failed")
         assert all_say([first], second, "alive") and all_say([second], first, "alive")
         third.start()

@@ -28,7 +28,7 @@ def backup_and_flush():
         expected.update(values)
         return values
 
-    with Folder() as folder, Cluster(3, settings={"answers-for": "cluster", "moved-port-offset": 5000}) as cluster:
+    with Folder() as folder, Cluster(3) as cluster:
         write(range(count))
         first, first_s = timed(collect, cluster, folder)
         first_stored = stored_bytes(folder)

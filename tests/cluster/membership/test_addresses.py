@@ -3,7 +3,11 @@
 import shutil
 import sys
 
-from harness import PEER_PORT_OFFSET, Cluster, run_tests, wait_until
+from harness import DEV_MOVED_PORT_OFFSET, PEER_PORT_OFFSET, Cluster, run_tests, wait_until
+
+
+def listed_address(node, ports_back=0):
+    return f"{node.host}:{node.port - ports_back + DEV_MOVED_PORT_OFFSET}@{node.peer_port - ports_back}"
 
 
 def nodes_text(node):
@@ -17,13 +21,13 @@ def all_show(cluster, address):
 
 def move(cluster, node, ports_on, configs):
     """Stops the node and starts it elsewhere; only these nodes' configurations say so."""
-    old = f"{node.host}:{node.port}@"
+    old = listed_address(node)
     assert node.stop() == 0, node.log_text()[-1000:]
     node.port += ports_on
     node.peer_port = node.port + PEER_PORT_OFFSET
     for other in configs:
         cluster.write_config(other, {})
-    return old, f"{node.host}:{node.port}@{node.peer_port}"
+    return old, listed_address(node)
 
 
 def check_all(cluster, old, new):
@@ -81,13 +85,13 @@ def test_one_moves_while_all_are_down():
         for node in cluster.nodes:
             assert node.stop() == 0
         node = by_id(cluster)[1]
-        old = f"{node.host}:{node.port}@"
+        old = listed_address(node)
         node.port += len(cluster.nodes)
         node.peer_port = node.port + PEER_PORT_OFFSET
         cluster.write_config(node, {})
         for other in cluster.nodes:
             other.start()
-        check_all(cluster, old, f"{node.host}:{node.port}@{node.peer_port}")
+        check_all(cluster, old, listed_address(node))
         use_all(cluster, "after")
 
 
@@ -104,8 +108,7 @@ def test_the_whole_cluster_moves():
             cluster.write_config(node, {})
             node.start()
         for node in cluster.nodes:
-            check_all(cluster, f"{node.host}:{node.port - len(cluster.nodes)}@",
-                      f"{node.host}:{node.port}@{node.peer_port}")
+            check_all(cluster, listed_address(node, len(cluster.nodes)), listed_address(node))
         use_all(cluster, "after")
 
 

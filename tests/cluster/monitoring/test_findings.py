@@ -195,7 +195,7 @@ def test_a_slow_link_and_a_slow_node():
 
 
 def test_nodes_that_were_started_with_different_settings():
-    with Cluster(2, settings=SMALL, node_settings={1: {"moved-port-offset": 5000, "user": "bob on nopass"}}) as cluster:
+    with Cluster(2, settings=SMALL, node_settings={1: {"answers-for": "node", "user": "bob on nopass"}}) as cluster:
         low, high = sorted(cluster.nodes, key=lambda node: node.id)
         wait_for(low, {problem("settings-differ", high, low), problem("users-differ", high, low),
                        problem("too-few-members")})

@@ -227,7 +227,7 @@ def test_the_number_of_shards_changes_with_a_restart():
         cluster.start()
         assert missing(away, KEYS) == []
         assert insist(away, ("GET", "flushed"), ("SCARD", "set")) == [None, len(KEYS)]
-        wait_until(lambda: sum(insist(node, ("DBSIZE",))[0] for node in cluster.nodes) == len(KEYS) + 1,
+        wait_until(lambda: all(insist(node, ("DBSIZE",))[0] == len(KEYS) + 1 for node in cluster.nodes),
                    "all keys are counted")
 
 

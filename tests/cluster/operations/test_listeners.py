@@ -8,7 +8,7 @@ import subprocess
 import sys
 import threading
 
-from harness import BINARY, Cluster, ReplyError, Resp, run_tests, wait_until
+from harness import DEV_MOVED_PORT_OFFSET, BINARY, Cluster, ReplyError, Resp, run_tests, wait_until
 
 
 class Forwarder:
@@ -52,7 +52,7 @@ def test_nodes_behind_addresses_of_others():
             forwarders += [Forwarder(node.port, inner), Forwarder(node.peer_port, inner_peers)]
         cluster.start()
         told = sorted((slots[2][0].decode(), slots[2][1]) for slots in cluster.nodes[0].connect().command("CLUSTER", "SLOTS"))
-        assert set(told) == {("127.0.0.1", node.port) for node in cluster.nodes}, told
+        assert set(told) == {("127.0.0.1", node.port + DEV_MOVED_PORT_OFFSET) for node in cluster.nodes}, told
         with cluster.nodes[0].connect() as one, cluster.nodes[2].connect() as other:
             assert one.command("SET", "a", "b") == "OK"
             assert other.command("GET", "a") == b"b"

@@ -7,7 +7,7 @@ import threading
 import redis
 from redis.cluster import ClusterNode, RedisCluster
 
-from harness import Cluster, ReplyError, run_tests, wait_until
+from harness import DEV_MOVED_PORT_OFFSET, Cluster, ReplyError, run_tests, wait_until
 
 
 class Listener:
@@ -124,7 +124,7 @@ def test_cluster_clients_publish_and_listen():
     with Cluster(3, settings={"storage": "memory", "partitions": 16}) as cluster:
         nodes = cluster.nodes
         client = RedisCluster(startup_nodes=[ClusterNode(nodes[0].host, nodes[0].port)])
-        listener = client.pubsub(node=ClusterNode(nodes[1].host, nodes[1].port), host=nodes[1].host, port=nodes[1].port)
+        listener = client.pubsub(host=nodes[1].host, port=nodes[1].port + DEV_MOVED_PORT_OFFSET)
         listener.subscribe("news")
         assert listener.get_message(timeout=60)["type"] == "subscribe"
         client.publish("news", "hello")

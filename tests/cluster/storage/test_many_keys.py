@@ -86,7 +86,7 @@ def test_a_start_after_a_kill_reads_little_and_forgets_nothing():
 
 
 def test_expired_keys_leave_dbsize_before_they_are_purged():
-    with Cluster(3, settings={"answers-for": "cluster", "moved-port-offset": 4, "partitions": 64}) as cluster:
+    with Cluster(3, settings={"partitions": 64}) as cluster:
         nodes = cluster.nodes
 
         def all_count(keys):

@@ -101,7 +101,7 @@ class RegionCluster(Cluster):
                  dynamodb=False, shipped=False):
         sizes = sizes or {"east": 3, "west": 3}
         count = sum(sizes.values())
-        defaults = {} if shipped else {"partitions": 64, "answers-for": "cluster", "moved-port-offset": 5000}
+        defaults = {} if shipped else {"partitions": 64}
         super().__init__(count, start=False, room=room, timeouts=timeouts, dynamodb=dynamodb, shipped=shipped,
                          settings={**defaults, **(settings or {})})
         self.proxy = subprocess.Popen([sys.executable, "-m", __name__, str(round_trip_ms / 2000)],

@@ -27,7 +27,7 @@ static void remove_folder(const char *folder) {
 
 /* Other tests run at the same time, so this checks every port that three nodes need. The cluster is never started. */
 static uint32_t free_port(void) {
-    static const uint16_t steps[] = {0, DEV_DYNAMODB_PORT_STEP, DEV_MOVED_PORT_STEP, DEV_PEER_PORT_STEP};
+    static const uint16_t steps[] = {0, DEV_DYNAMODB_PORT_STEP, CONFIG_MOVED_PORT_OFFSET, DEV_PEER_PORT_STEP};
     for (uint16_t base = 20000;; base += 10) {
         bool is_free = true;
         for (uint16_t node = 0; node < 3; node++) {

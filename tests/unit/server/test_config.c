@@ -213,9 +213,6 @@ static void test_range(void **state) {
     refuse(HEAD "sentinel-names jobs,,cache\n" TAIL,
            "gramme.conf:5: sentinel-names must be names of 1 to 128 bytes, separated by commas and without spaces");
     refuse(HEAD "answers-for all\n" TAIL, "gramme.conf:5: answers-for must be node or cluster, not 'all'");
-    refuse(HEAD "answers-for cluster\n" TAIL,
-           "gramme.conf:5: answers-for cluster also needs moved-port-offset, for example 5000: Redis Cluster clients "
-           "ask every node, so they need a port where each node reports only its own keys");
     refuse(HEAD "deadline-ms 9\n" TAIL, "gramme.conf:5: deadline-ms must be a number from 10 to 600000, not '9'");
     refuse(HEAD "max-clients 0\n" TAIL, "gramme.conf:5: max-clients must be a number from 1 to 1000000, not '0'");
     refuse(HEAD "object-buffer 1kb\n" TAIL,
@@ -314,6 +311,39 @@ static void test_binds(void **state) {
 }
 
 /* What counts is where the node listens, not what it tells others. */
+static void test_the_port_for_cluster_clients(void **state) {
+    (void)state;
+#define CONFLICT(line, port, reason, offset)                                                                           \
+    "gramme.conf" line ": the port for Redis Cluster clients would be " port ", which is " reason                      \
+    "; it is moved-port-offset (" offset ") above the client port, so set another moved-port-offset on all nodes"
+    struct config config = parse(HEAD TAIL);
+    assert_int_equal(config.answers_for, CONFIG_ANSWERS_FOR_CLUSTER);
+    assert_int_equal(config.moved_port_offset, 5000);
+    config_release(&config);
+    refuse(HEAD "member " ID2 " a 1 127.0.0.1:60536 127.0.0.1:7\n", CONFLICT("", "65536", "above 65535", "5000"));
+    refuse(HEAD "listen-clients 127.0.0.1:7001\nmember " ID2 " a 1 db:61000 127.0.0.1:7\n",
+           CONFLICT("", "66000", "above 65535", "5000"));
+    refuse(HEAD "http-port 12002\n" TAIL, CONFLICT("", "12002", "this node's HTTP port", "5000"));
+    refuse(HEAD "listen-dynamodb *:12002\ninsecure-bind yes-i-know\n" TAIL,
+           CONFLICT("", "12002", "this node's DynamoDB port", "5000"));
+    refuse(HEAD "moved-port-offset 10000\n" TAIL, CONFLICT(":5", "17002", "this node's peer port", "10000"));
+    refuse(HEAD "moved-port-offset 1\n" TAIL, CONFLICT(":5", "7003", "in a 'member' line of the same host", "1"));
+    refuse(HEAD "moved-port-offset 0\n" TAIL,
+           "gramme.conf:5: without their own port, Redis Cluster clients would count each key once for every node; "
+           "remove 'moved-port-offset 0', or add 'redis-mode single' if you have no such clients, or 'answers-for "
+           "node' if you have no others");
+    static const char *const legal[] = {
+        HEAD "moved-port-offset 0\nredis-mode single\n" TAIL,
+        HEAD "moved-port-offset 0\nanswers-for node\n" TAIL,
+        HEAD MEMBER2 "member " ID1 " a 1 127.0.0.2:12002 127.0.0.2:17002\n",
+        HEAD "member " ID2 " a 1 127.0.0.1:60535 127.0.0.1:7\n",
+    };
+    for (size_t i = 0; i < sizeof(legal) / sizeof(legal[0]); i++) {
+        config = parse(legal[i]);
+        config_release(&config);
+    }
+}
+
 static void test_listening_elsewhere(void **state) {
     (void)state;
     struct config config = parse(HEAD "member " ID2 " a 1 10.0.0.1:7001 10.0.0.1:17001\n"
@@ -382,6 +412,12 @@ static void test_tls_guards_addresses(void **state) {
     config_release(&config);
     config = parse(HEAD FILES "listen-clients 127.0.0.1:1\nlisten-peers 127.0.0.1:2\n" FAR);
     assert_int_equal(config.tls.clients, CONFIG_DEMAND_OPTIONAL);
+    config_release(&config);
+    config = parse(HEAD FILES "tls-ca-cert-file /a.crt\ninsecure-bind yes-i-know\n" FAR);
+    assert_int_equal(config.tls.peers, CONFIG_PEERS_REQUIRE);
+    config_release(&config);
+    config = parse(HEAD FILES "tls-ca-cert-file /a.crt\n" TAIL);
+    assert_int_equal(config.tls.peers, CONFIG_PEERS_PLAIN);
     config_release(&config);
 }
 
@@ -573,6 +609,7 @@ int main(void) {
         cmocka_unit_test(test_shapes),
         cmocka_unit_test(test_quorums_out_of_reach),
         cmocka_unit_test(test_binds),
+        cmocka_unit_test(test_the_port_for_cluster_clients),
         cmocka_unit_test(test_listening_elsewhere),
         cmocka_unit_test(test_socket_path),
         cmocka_unit_test(test_tls),

@@ -48,6 +48,7 @@ static uint16_t free_ports(void) {
         bool is_free = true;
         for (uint16_t index = 0; index < NODES; index++) {
             is_free = is_free && listen_briefly((uint16_t)(base + index)) == 0 &&
+                      listen_briefly((uint16_t)(base + index + CONFIG_MOVED_PORT_OFFSET)) == 0 &&
                       listen_briefly((uint16_t)(base + index + PEER_PORT_STEP)) == 0;
         }
         if (is_free) {
