@@ -71,7 +71,9 @@ static enum rejection identify(struct authenticator *authenticator, struct ident
     identity->has_key = buffer_size(&cached->user_name) > 0;
     memcpy(identity->signing_key, cached->signing_key, SHA256_BYTES);
     read_user(authenticator, identity, identity->has_key ? buffer_view(&cached->user_name) : VIEW("default"));
-    if (!identity->user.is_on || (!identity->has_key && !identity->user.needs_no_password)) {
+    const bool may_act_as_default =
+        identity->user.needs_no_password && !access_key_id_looks_issued(identity->signed_as.key_id);
+    if (!identity->user.is_on || (!identity->has_key && !may_act_as_default)) {
         return REJECT_UNKNOWN_KEY;
     }
     return identity->has_key && authenticator->cryptography == NULL ? REJECT_NO_SECRET : REJECT_NOTHING;

@@ -1,8 +1,9 @@
 /* Finds the user who has signed a request. Each shard has one authenticator, which caches signing keys.
  *
  * Everything but the signature itself is checked when the headers have arrived, so that a client without a key cannot
- * make the node keep a body. While the user `default` needs no password, any unknown key acts as that user, and its
- * signature and date are not checked. */
+ * make the node keep a body. While the user `default` needs no password, a dummy key acts as that user, and its
+ * signature and date are not checked. An unknown key that looks like one of Gramme's is no dummy: it may have been
+ * revoked, or this node may not have heard of it yet. */
 #ifndef GRAMME_DYNAMODB_TRANSPORT_AUTHENTICATOR_H
 #define GRAMME_DYNAMODB_TRANSPORT_AUTHENTICATOR_H
 

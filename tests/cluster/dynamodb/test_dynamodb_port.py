@@ -13,7 +13,7 @@ import urllib.request
 import zlib
 from unittest import mock
 
-from botocore.auth import SigV4Auth
+from botocore.auth import SigV4Auth, SigV4QueryAuth
 from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
 
@@ -150,6 +150,28 @@ def test_access_keys():
             assert call(connection, key)[0] == "UnrecognizedClientException"
 
 
+def test_a_revoked_key_is_no_dummy_key():
+    with Cluster(1, dynamodb=True, settings={"replicas": 1, "storage": "memory"}) as cluster:
+        node = cluster.nodes[0]
+        connection = connect(node.dynamodb_port)
+        for revocation in ("GRAMME.ACCESSKEY DELETE {}", "ACL DELUSER shop", "ACL SETUSER shop off",
+                           "ACL SETUSER shop reset on nopass"):
+            node.ask("ACL", "SETUSER", "shop", "on")
+            key_id, secret = (word.decode() for word in node.ask("GRAMME.ACCESSKEY", "CREATE", "shop"))
+            assert call(connection, (key_id, secret))[0] == SERVED
+            for other_id in (key_id.lower(), key_id.capitalize(), key_id[:-1] + "0"):
+                assert call(connection, (other_id, secret))[0] == "UnrecognizedClientException", other_id
+            node.ask(*revocation.format(key_id).split())
+            assert call(connection, (key_id, secret))[0] == "UnrecognizedClientException", revocation
+        for dummy in ("local", "gramme", "AKIAIOSFODNN7EXAMPLE"):
+            assert call(connection, (dummy, "any"))[0] == SERVED
+
+        presigned = AWSRequest("POST", f"http://127.0.0.1:{connection.port}/", headers={"X-Amz-Target": TARGET})
+        SigV4QueryAuth(Credentials(key_id, secret), "dynamodb", "any-region").add_auth(presigned)
+        connection.request("POST", presigned.url, b"{}", dict(presigned.headers))
+        assert read_error(connection.getresponse())[0] == "MissingAuthenticationTokenException"
+
+
 def test_targets_gzip_and_web_pages():
     settings = {"replicas": 1, "storage": "memory",
                 "dynamodb-cors-origins": "https://Shop.example,http://localhost:3000"}
@@ -210,6 +232,7 @@ def test_max_clients_and_a_node_without_a_secret():
             assert "dynamodb-secret" in str(error)
         connection = connect(port)
         assert call(connection)[0] == SERVED
+        assert call(connection, ("GRAM" + "A" * 16, "any"))[0] == "UnrecognizedClientException"
         assert call(connect(port))[0] == "ThrottlingException"
 
 
