@@ -206,6 +206,12 @@ bool call_may(struct api_call *call, enum api_access access, struct view table) 
     return call_require_right(call, right_of(access, table));
 }
 
+bool call_could(const struct api_call *call, struct view operation, enum api_access access, struct view table) {
+    struct dynamodb_right right = right_of(access, table);
+    right.operation = operation;
+    return call_has_right(call, right);
+}
+
 struct route call_route(struct api_call *call) {
     return (struct route){.tables = call->tables,
                           .task = &call->task,

@@ -126,6 +126,8 @@ int call_write_error(struct api_call *call);
 /* Records for the metrics that the request names this table. Returns the name. */
 struct view call_name_table(struct api_call *call, struct view name);
 bool call_may(struct api_call *call, enum api_access access, struct view table);
+/* Whether the user could call that operation on the table. It does not fail the call. */
+bool call_could(const struct api_call *call, struct view operation, enum api_access access, struct view table);
 /* For one action within the call. These two fill in an empty operation, and the second fails the call. */
 bool call_has_right(const struct api_call *call, struct dynamodb_right right);
 bool call_require_right(struct api_call *call, struct dynamodb_right right);

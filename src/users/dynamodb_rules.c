@@ -100,11 +100,29 @@ static bool allows_table(const struct selector *selector, unsigned needed, struc
     return is_allowed;
 }
 
+static bool allows_any_operation(const struct selector *selector, enum dynamodb_category category) {
+    struct view rest = view_of_string(operations);
+    for (struct view operation; words_next(&rest, &operation);) {
+        if (judge(selector, operation, category) == ALLOWED) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool allows_any_use(const struct selector *selector, struct view table) {
+    return (allows_table(selector, USER_READS, table) && allows_any_operation(selector, DYNAMODB_READ)) ||
+           (allows_table(selector, USER_WRITES, table) &&
+            (allows_any_operation(selector, DYNAMODB_WRITE) || allows_any_operation(selector, DYNAMODB_ADMIN)));
+}
+
 bool dynamodb_is_allowed(const struct user *user, const struct dynamodb_right *right) {
     const unsigned needed = right->category == DYNAMODB_READ ? USER_READS : USER_WRITES;
     for (size_t i = 0; i < user_selector_count(user); i++) {
         const struct selector *selector = user_selector(user, i);
-        if (allows_operation(selector, right) && allows_table(selector, needed, right->table)) {
+        if (right->category == DYNAMODB_ANY
+                ? allows_any_use(selector, right->table)
+                : allows_operation(selector, right) && allows_table(selector, needed, right->table)) {
             return true;
         }
     }

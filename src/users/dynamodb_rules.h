@@ -9,6 +9,7 @@ enum dynamodb_category {
     DYNAMODB_READ,
     DYNAMODB_WRITE,
     DYNAMODB_ADMIN, /* also @dangerous, like the admin commands of Redis */
+    DYNAMODB_ANY,   /* asks whether any operation is allowed on the table; the right's names do not matter */
 };
 
 /* What a request, or one action within it, needs. A rule that denies any of the three names by name denies it. */

@@ -61,8 +61,10 @@ static void check_table(struct inquiry *inquiry, const char *name) {
     json_decref(reply);
 }
 
-/* The queried node is in another region, so its descriptions list this region's replicas. */
+/* The queried node is in another region, so its descriptions list this region's replicas. The lists leave out the
+ * tables that the user may not use, so the first request is denied to a user for whom there can be such tables. */
 static void check_tables(struct inquiry *inquiry) {
+    json_decref(ask(inquiry, "ListTables", json_pack("{s:b, s:i}", "GrammeAllTables", true, "Limit", 1)));
     for (json_t *request = json_object(); request != NULL && inquiry->problem[0] == '\0';) {
         json_t *page = ask(inquiry, "ListTables", request);
         FOR_EACH(name, json_object_get(page, "TableNames")) {

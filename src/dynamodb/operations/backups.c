@@ -227,6 +227,14 @@ static bool is_listed(const struct table *backup, const struct backup_filter *fi
            backup->created_ms * US_PER_MS >= filter->first_us && backup->created_ms * US_PER_MS < filter->end_us;
 }
 
+static bool may_use_backup(const struct api_call *call, const struct table *backup) {
+    const struct view table = backup->origin.table_name;
+    return call_could(call, VIEW("ListBackups"), API_READS, table) ||
+           call_could(call, VIEW("DescribeBackup"), API_READS, table) ||
+           call_could(call, VIEW("Scan"), API_READS, table) ||
+           call_could(call, VIEW("DeleteBackup"), API_ADMINISTERS, table);
+}
+
 /* A page that is cut short hides any later rows of the other one. */
 static struct row_page merge_pages(struct row_page a, struct row_page b, struct arena *arena) {
     struct row *rows = ARENA_ARRAY(arena, struct row, (size_t)a.count + b.count);
@@ -285,8 +293,8 @@ static const struct table *list_backups(struct api_call *call, const struct back
         goes_on = is_read && page.count > 0 && page.count < page.total;
         for (uint32_t i = 0; is_read && i < page.count; i++) {
             const struct table *backup = table_decode(page.rows[i].value, call->arena);
-            const struct table *source =
-                backup != NULL && is_listed(backup, filter) ? backup_source(call, backup) : NULL;
+            const bool is_shown = backup != NULL && is_listed(backup, filter) && may_use_backup(call, backup);
+            const struct table *source = is_shown ? backup_source(call, backup) : NULL;
             after = page.rows[i].name;
             if (source == NULL) {
                 continue;

@@ -297,25 +297,44 @@ void api_describe_time_to_live(struct api_call *call) {
     }
 }
 
+/* Lists the tables that the user may use. Returns the last of them if another one follows, and otherwise nothing. */
+static struct view list_tables(struct api_call *call, struct view after, int64_t limit) {
+    struct view last = VIEW("");
+    for (struct row_page page = {.total = 1}; page.count < page.total;) {
+        const struct result result =
+            catalogue_list_or_copy(&call->task, after, BACKUP_PREFIX, LISTED_TABLES_MAX + 1, &page);
+        if (!api_check_result(call, &result) || page.count == 0) {
+            break;
+        }
+        for (uint32_t i = 0; i < page.count; i++) {
+            after = page.rows[i].name;
+            if (!call_has_right(call, (struct dynamodb_right){.category = DYNAMODB_ANY, .table = after})) {
+                continue;
+            }
+            if (limit-- == 0) {
+                return last;
+            }
+            last = after;
+            json_text(&call->output, JSON_NO_NAME, last);
+        }
+    }
+    return VIEW("");
+}
+
+/* `gramme cluster region remove` asks with GrammeAllTables whether the user's lists are complete. */
 void api_list_tables(struct api_call *call) {
     const struct view after = field_resource_name(fields_of(call), "ExclusiveStartTableName", OPTIONAL);
     const int64_t limit =
         field_integer(fields_of(call), "Limit", OPTIONAL, BETWEEN(1, LISTED_TABLES_MAX), LISTED_TABLES_MAX);
-    struct row_page page;
-    if (!call_is_valid(call) || !call_may(call, call->operation->access, VIEW(""))) {
-        return;
-    }
-    const struct result result = catalogue_list_or_copy(&call->task, after, BACKUP_PREFIX, (uint32_t)limit, &page);
-    if (!api_check_result(call, &result)) {
+    const bool needs_all = field_bool(fields_of(call), "GrammeAllTables", false);
+    if (!call_is_valid(call) || !call_may(call, call->operation->access, needs_all ? VIEW("*") : VIEW(""))) {
         return;
     }
     json_begin(&call->output, VIEW("TableNames"), '[');
-    for (uint32_t i = 0; i < page.count; i++) {
-        json_text(&call->output, JSON_NO_NAME, page.rows[i].name);
-    }
+    const struct view last = list_tables(call, after, limit);
     json_end(&call->output, ']');
-    if (page.count > 0 && page.count < page.total) {
-        json_text(&call->output, VIEW("LastEvaluatedTableName"), page.rows[page.count - 1].name);
+    if (last.size > 0) {
+        json_text(&call->output, VIEW("LastEvaluatedTableName"), last);
     }
 }
 

@@ -56,9 +56,26 @@ struct dynamodb_right item_right(enum action_kind kind, struct view table) {
                                    .table = table};
 }
 
+/* UPDATED_NEW counts too, because an update can copy any attribute into the one that it sets. */
+bool item_request_check_returned(struct api_call *call, const struct item_request *request,
+                                 const struct dynamodb_right *reading) {
+    if (request->action.kind == ACTION_GET || (request->returned == RETURNS_NONE && !request->returns_old_on_failure)) {
+        return true;
+    }
+    const struct dynamodb_right get_item = {
+        .operation = VIEW("GetItem"), .category = DYNAMODB_READ, .table = request->table_name};
+    if (call_require_right(call, reading != NULL ? *reading : get_item)) {
+        return true;
+    }
+    call->attempt.message = FORMAT(
+        call->arena, "%. A write that returns the item needs read access; nothing was written", call->attempt.message);
+    return false;
+}
+
 bool item_request_prepare(struct api_call *call, struct item_request *request) {
     request->action.table = call_table_for(call, item_right(request->action.kind, request->table_name));
-    return request->action.table != NULL && api_check(call, item_request_problem(call, request));
+    return request->action.table != NULL && item_request_check_returned(call, request, NULL) &&
+           api_check(call, item_request_problem(call, request));
 }
 
 static struct view row_of(struct api_call *call, const struct action *action) {

@@ -27,6 +27,10 @@ struct item_request {
 bool item_request_read(struct fields fields, enum action_kind kind, struct item_request *ret_request);
 /* The right of a single operation or a part of a batch. */
 struct dynamodb_right item_right(enum action_kind kind, struct view table);
+/* Fails the call if the reply could show the item, and the user may not read it. Call this before anything is written.
+ * `reading` is the right to get the item; NULL stands for GetItem. */
+bool item_request_check_returned(struct api_call *call, const struct item_request *request,
+                                 const struct dynamodb_right *reading);
 /* Finds its table, and checks the item or the key and the update against that. */
 bool item_request_prepare(struct api_call *call, struct item_request *request);
 struct view item_request_problem(struct api_call *call, const struct item_request *request);

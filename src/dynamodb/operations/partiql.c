@@ -166,7 +166,8 @@ static bool prepare(struct fields fields, const struct statement *statement, str
         .is_insert = kind == ACTION_PUT};
     struct action *action = &ret_request->action;
     action->table = call_table_for(call, right_of(kind, statement));
-    if (action->table == NULL) {
+    const struct dynamodb_right reading = right_of(ACTION_GET, statement);
+    if (action->table == NULL || !item_request_check_returned(call, ret_request, &reading)) {
         return false;
     }
     const struct table_index *primary = table_primary(action->table);

@@ -228,6 +228,11 @@ static void write_stream_names(struct api_call *call, const struct table *table)
     json_text(&call->output, VIEW("TableName"), client_name(table->name));
 }
 
+static bool may_use_stream(const struct api_call *call, struct view table) {
+    return call_could(call, VIEW("ListStreams"), API_READS, table) ||
+           call_could(call, VIEW("GetRecords"), API_READS, table);
+}
+
 /* Returns the last table that it has listed, if it has stopped at the limit. */
 static const struct table *list_streams(struct api_call *call, struct view after, int64_t limit) {
     for (bool goes_on = true; goes_on;) {
@@ -235,8 +240,9 @@ static const struct table *list_streams(struct api_call *call, struct view after
         const struct result result = catalogue_list_or_copy(&call->task, after, BACKUP_PREFIX, LISTED_MAX, &page);
         goes_on = api_check_result(call, &result) && page.count > 0 && page.count < page.total;
         for (uint32_t i = 0; result.outcome == OUTCOME_DONE && i < page.count; i++) {
-            const struct table *table = table_decode(page.rows[i].value, call->arena);
             after = page.rows[i].name;
+            const struct table *table =
+                may_use_stream(call, after) ? table_decode(page.rows[i].value, call->arena) : NULL;
             table = table != NULL && table_is_global(table) ? call_read_addressed(call, after) : table;
             if (table == NULL || table->stream.began_ms == 0) {
                 continue;

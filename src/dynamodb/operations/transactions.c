@@ -49,7 +49,10 @@ static struct item_request *read_requests(struct api_call *call, bool writes, si
     for (size_t i = 0; i < list.count && call_is_valid(call); i++) {
         struct action *action = &requests[i].action;
         action->table = call_table_for(call, right_of(call, &requests[i]));
-        action->result.problem = action->table != NULL ? item_request_problem(call, &requests[i]) : VIEW("");
+        if (action->table == NULL || !item_request_check_returned(call, &requests[i], NULL)) {
+            return NULL;
+        }
+        action->result.problem = item_request_problem(call, &requests[i]);
         if (action->kind == ACTION_PUT && attribute_item_size(action->item) > ITEM_BYTES_MAX) {
             (void)api_check(call, action->result.problem);
         }

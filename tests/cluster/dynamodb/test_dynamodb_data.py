@@ -395,7 +395,7 @@ def test_the_command_and_the_status_page_follow_the_rules_of_the_user():
         assert fetch(node, "/tables/", b"watcher:x")[0] == 403
         node.ask("ACL", "SETUSER", "watcher", "+gramme.dynamodb", "+dynamodb|listtables", "+dynamodb|describetable",
                  "%R~dynamodb:open")
-        assert fetch(node, "/tables/", b"watcher:x") == (200, {"TableNames": ["open", "secret"]})
+        assert fetch(node, "/tables/", b"watcher:x") == (200, {"TableNames": ["open"]})
         assert fetch(node, "/tables/open", b"watcher:x")[1]["Table"]["TableStatus"] == "ACTIVE"
         assert b"AccessDenied" in fetch(node, "/tables/secret", b"watcher:x")[1]
         assert fetch(node, "/tables/open", b"nobody:x")[0] == 401

@@ -33,6 +33,10 @@ static void test_operations_and_tables(void **state) {
         {"%R~dynamodb:a* +dynamodb", "PutItem", "ab", DYNAMODB_WRITE, false},
         {"~dynamodb:a +@read (~dynamodb:b +@write)", "PutItem", "b", DYNAMODB_WRITE, true},
         {"~dynamodb:a +@read (~dynamodb:b +@write)", "PutItem", "a", DYNAMODB_WRITE, false},
+        {"+dynamodb|listtables (%W~dynamodb:a +dynamodb|partiqlinsert)", "", "a", DYNAMODB_ANY, true},
+        {"%W~dynamodb:a +@admin", "", "a", DYNAMODB_ANY, true},
+        {"%W~dynamodb:a +@read", "", "a", DYNAMODB_ANY, false},
+        {"~dynamodb:a +@read (~* +@all -dynamodb)", "", "b", DYNAMODB_ANY, false},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct user user;
