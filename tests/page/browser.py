@@ -33,8 +33,8 @@ class Browser:
         self.driver.execute_cdp_cmd("Emulation.setEmulatedMedia", {
             "features": [{"name": "prefers-color-scheme", "value": "dark" if is_dark else "light"}]})
 
-    def open(self, node):
-        self.driver.get(f"http://{node.host}:{node.http_port}/")
+    def open(self, node, login=""):
+        self.driver.get(f"http://{login + '@' if login else ''}{node.host}:{node.http_port}/")
 
     def run(self, script, *arguments):
         return self.driver.execute_script(script, *arguments)

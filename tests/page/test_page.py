@@ -5,6 +5,7 @@ import sys
 
 from browser import PHONE, browser
 from harness import Cluster, run_tests, wait_until
+from support.manual import user_command
 from support.regions import RegionCluster, ask
 from dynamodb.test_dynamodb_data import create, index, item, put, strings
 
@@ -113,6 +114,24 @@ def test_tables_are_listed():
         put(node, "orders", [item(3)])
         wait_until(lambda: page.texts("#table-requests tr > *")[:2] == ["orders", "BatchWriteItem"], "requests show")
         assert not page.complaints(), page.complaints()
+
+
+def test_the_login_can_be_in_the_url():
+    """The user is that of the manual."""
+    with Cluster(1, settings={**SETTINGS, "replicas": 1}) as cluster, browser() as page:
+        node = cluster.nodes[0]
+        create(node, "orders")
+        page.open(node, "watcher:unused")
+        wait_until(lambda: page.text("h1") == "Clients are served.", "a node without a password shows its page")
+
+        node.ask(*user_command("monitoring.md", "watcher"), ">p@ss:word", "+gramme.dynamodb", "+dynamodb|listtables",
+                 "+dynamodb|describetable", "%R~dynamodb:*")
+        page.driver.get("about:blank")
+        node.ask("ACL", "SETUSER", "default", ">closed")
+        page.open(node, "watcher:p%40ss%3Aword")
+        wait_until(lambda: page.text("h1") == "Clients are served.", "the page is shown to the user")
+        wait_until(lambda: page.texts("#table-rows tr > *")[:2] == ["orders", "active"], "the table is listed")
+        assert page.texts("#members .name") == [f"{node.host}:{node.port}"]
 
 
 def test_a_phone_shows_the_disk_and_an_outage():

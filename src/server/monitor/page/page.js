@@ -4,6 +4,7 @@
 import {copiesOf, drawRing, marksOf} from './ring.js';
 import {counted, duration, judge, list, memberState, missingMembers, outageOf} from './judge.js';
 import {HISTORY_MS, History} from './history.js';
+import {request} from './request.js';
 import {spaceObstacles} from './space.js';
 import {TableList, describeActivity} from './tables.js';
 
@@ -16,7 +17,6 @@ import {TableList, describeActivity} from './tables.js';
  */
 
 const POLL_MS = 2000;
-const PATIENCE_MS = 8000; // a machine that is busy may need long, and is not dead
 const STALL_MS = 3000; // the charts show an answer that takes longer as an outage
 const PIECES = 60; // of the charts
 const COMMANDS_SHOWN = 12;
@@ -515,7 +515,7 @@ function show() {
  * @returns {Promise<any>}
  */
 async function ask(path) {
-    const response = await fetch(path, {cache: 'no-store', signal: AbortSignal.timeout(PATIENCE_MS)});
+    const response = await request(path);
     if (response.status === 401 || response.status === 403) {
         throw new Error(await response.text());
     }

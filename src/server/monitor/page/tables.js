@@ -1,6 +1,8 @@
 // The DynamoDB tables of the cluster. Counting a table's items reads all its buckets, so the list is refreshed much
 // less often than the rest of the page, and only while the page is visible.
 
+import {request} from './request.js';
+
 /**
  * @typedef {{Bucket: number, Items: number, Bytes: number, Leader?: string, Activity?: string,
  *            Percent?: number}} Bucket
@@ -13,7 +15,6 @@
  */
 
 const REFRESH_MS = 30000;
-const PATIENCE_MS = 8000;
 const TABLES_SHOWN = 50;
 
 /**
@@ -22,7 +23,7 @@ const TABLES_SHOWN = 50;
  */
 async function ask(name) {
     try {
-        const response = await fetch(`/tables/${name}`, {cache: 'no-store', signal: AbortSignal.timeout(PATIENCE_MS)});
+        const response = await request(`/tables/${name}`);
         const reply = /** @type {Reply} */ (await response.json());
         return {...reply, isDenied: response.status === 403 || (reply.__type ?? '').endsWith('AccessDeniedException')};
     } catch {
