@@ -5,6 +5,9 @@
 #include "wire/frame.h"
 #include "wire/region_message.h"
 
+/* HELLO, PROOF and STATE. Random faults spare them, because a handshake repeats nothing. */
+enum { HANDSHAKE_MESSAGES = 3 };
+
 struct endpoint {
     struct node *node; /* NULL once this end is gone */
     uint32_t shard;
@@ -25,8 +28,8 @@ struct connection {
     uint64_t dials_ns;
     uint32_t deliveries; /* under way */
     bool is_open;
-    bool is_over;      /* freed when nothing is under way */
-    bool saw_hello[2]; /* [sender] */
+    bool is_over;                   /* freed when nothing is under way */
+    uint32_t handshake_messages[2]; /* [sender] */
 };
 
 enum delivery_kind { DELIVERY_BYTES, DELIVERY_END };
@@ -330,20 +333,20 @@ static void send_frames(struct network *network, struct connection *connection, 
         size_t size = message_bytes(bytes);
         struct view message = view_slice(bytes, 0, size);
         bytes = view_slice(bytes, size, bytes.size - size);
-        bool is_hello = !connection->saw_hello[1 - to];
-        connection->saw_hello[1 - to] = true;
+        const bool is_handshake = connection->handshake_messages[1 - to] < HANDSHAKE_MESSAGES;
+        connection->handshake_messages[1 - to] += is_handshake ? 1 : 0;
         const enum message_fate fate = fate_of(connection, to, message);
-        if (fate == FATE_DROPPED || (!is_hello && rng_chance(&network->rng, faults->loss_per_million))) {
+        if (fate == FATE_DROPPED || (!is_handshake && rng_chance(&network->rng, faults->loss_per_million))) {
             network->lost++;
             continue;
         }
-        send_bytes(network, connection, to, message, is_hello || (!faults->overtakes && fate != FATE_HELD));
+        send_bytes(network, connection, to, message, is_handshake || (!faults->overtakes && fate != FATE_HELD));
         if (message.data[4] == MESSAGE_SHIPMENT && rng_chance(&network->rng, faults->late_per_million)) {
             send_late(network, connection, to, message);
         }
         /* A link is TCP and doubles nothing; the protocol bears doubles all the same, but of an operation that is
          * forwarded: doing that twice is two operations. */
-        bool may_double = !is_hello && message.data[4] != MESSAGE_OPERATION;
+        bool may_double = !is_handshake && message.data[4] != MESSAGE_OPERATION;
         if (may_double && (fate == FATE_DUPLICATED || rng_chance(&network->rng, faults->duplicate_per_million))) {
             network->doubled++;
             send_bytes(network, connection, to, message, !faults->overtakes);

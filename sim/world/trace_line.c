@@ -23,6 +23,7 @@ static const char *const kind_texts[] = {
     [TRACE_PEER_LEAVING] = "peer leaving",
     [TRACE_REFUSED] = "refuses",
     [TRACE_OUTDATED_PEER] = "refuses the protocol of",
+    [TRACE_OTHER_SECRET] = "has another secret than",
     [TRACE_HINTED] = "hints",
     [TRACE_HINT_HOME] = "brings a hint home",
     [TRACE_HINT_GONE] = "deletes a hint",

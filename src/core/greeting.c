@@ -1,7 +1,8 @@
-/* Greeting: how a link comes up (links/lane.h), and everything that the two ends tell each other for all modules when
- * it does; what a knock is answered; and the way of each message from there on. */
+/* Greeting: how a link comes up (links/lane.h) once its ends have proved the secret (peer_proof.h), and everything that
+ * they tell each other for all modules; what a knock is answered; and the way of each message from there on. */
 #include "handover/handover.h"
 #include "routing/read_batch.h"
+#include "core/peer_proof.h"
 #include "core/shard.h"
 #include "core/steps.h"
 #include "links/keepalive.h"
@@ -34,25 +35,14 @@
 #include "links/member_space.h"
 #include "links/impairment.h"
 
-/* ---- HELLO ---- */
+/* ---- STATE ---- */
 
 /* `peer`: NULL while the log that names it has not come. */
-static void link_send_hello(struct shard *shard, struct link *link, const struct peer *peer, uint16_t target_shard,
-                            bool is_bulk) {
+static void link_send_state(struct shard *shard, struct link *link, const struct peer *peer) {
     if (link->has_greeted) {
         return;
     }
     struct message_hello hello = {
-        .magic = HELLO_MAGIC,
-        .version_least = cluster_version_oldest_protocol(shard),
-        .version = shard_protocol(shard),
-        .cluster = shard->options.secrets.cluster,
-        .node = ring_member(shard->ring, shard->self)->id,
-        .shard_index = (uint16_t)shard->options.shard_index,
-        .shard_count = (uint16_t)shard->options.shard_count,
-        .target_shard = target_shard,
-        .is_bulk = is_bulk,
-        .is_knock = link->knocks != NULL,
         .run = shard->options.run,
         .ring = ring_digest(shard->ring),
         .keyspaces = keyspace_table_digest(shard->options.keyspaces),
@@ -64,7 +54,6 @@ static void link_send_hello(struct shard *shard, struct link *link, const struct
         .is_agreeing = council_is_agreeing(shard),
         .keyspaces_version = shard->options.keyspaces->version,
         .remembered = peer != NULL ? shard->witness->of[peer->member.value] : (struct witnessed){0},
-        .to = peer != NULL ? peer->id : (struct node_id){{0}},
         .release = release_of_this_build(),
         .cluster_version = shard->cluster_version->current,
     };
@@ -73,7 +62,7 @@ static void link_send_hello(struct shard *shard, struct link *link, const struct
     }
     link->has_greeted = true;
     link_wake(shard, link);
-    message_encode_hello(&link->output, &hello);
+    message_encode_state(&link->output, &hello);
 }
 
 /* A process that was heard just now is not gone. One that is said to have taken its place has the same node-id; or it
@@ -87,13 +76,8 @@ static uint16_t common_version(const struct shard *shard, const struct message_h
     return protocol_common(PROTOCOL_VERSION_LEAST, shard_protocol(shard), hello->version_least, hello->version);
 }
 
-/* Who it is, and whom it looks for. */
 static const char *stranger_refusal(const struct shard *shard, const struct message_hello *hello,
                                     struct member_index *ret_member) {
-    static const struct node_id anybody;
-    if (memcmp(&hello->cluster, &shard->options.secrets.cluster, sizeof(hello->cluster)) != 0) {
-        return "the peer belongs to another cluster (cluster-id differs)";
-    }
     if (hello->version < cluster_version_oldest_protocol(shard)) {
         return "the peer's release is older than the cluster version, which cannot be rolled back: upgrade the peer";
     }
@@ -108,12 +92,6 @@ static const char *stranger_refusal(const struct shard *shard, const struct mess
     }
     if (!ring_is_awaited(shard->ring, *ret_member)) {
         return "the peer was declared dead and is no longer a member";
-    }
-    if (member_index_equal(*ret_member, shard->self)) {
-        return "the peer has this node's own id: two nodes share a node-id, or a peer address points back to this node";
-    }
-    if (!node_id_equal(hello->to, anybody) && !node_id_equal(hello->to, ring_member(shard->ring, shard->self)->id)) {
-        return "the peer expected a different node at this address";
     }
     return NULL;
 }
@@ -145,7 +123,7 @@ static void link_join_lane(struct shard *shard, struct link *link, struct peer *
     struct lane *lane = lane_get(shard, peer, hello->is_bulk, hello->shard_index);
     if (hello->target_shard != shard->options.shard_index) {
         /* It took our shards to be as many as its own. This answer tells it; it will dial the right ones. */
-        link_send_hello(shard, link, peer, hello->shard_index, hello->is_bulk);
+        link_send_state(shard, link, peer);
         return;
     }
     if (lane->link != NULL) {
@@ -155,7 +133,7 @@ static void link_join_lane(struct shard *shard, struct link *link, struct peer *
     }
     lane->link = link;
     link->lane = lane;
-    link_send_hello(shard, link, peer, hello->shard_index, hello->is_bulk);
+    link_send_state(shard, link, peer);
 }
 
 /* ---- coming up ---- */
@@ -195,18 +173,16 @@ static void link_go_on(struct shard *shard, struct link *link) {
     }
 }
 
-static bool is_of_this_cluster(const struct shard *shard, const struct message_hello *hello) {
-    return memcmp(&hello->cluster, &shard->options.secrets.cluster, sizeof(hello->cluster)) == 0 &&
-           hello->version_least <= shard_protocol(shard);
+static bool can_understand(const struct shard *shard, const struct message_hello *hello) {
+    return hello->version_least <= shard_protocol(shard);
 }
 
 /* Its log goes further than ours: who it is, and whether we may speak, stands there. */
 static void link_await_membership(struct shard *shard, struct link *link, const struct message_hello *hello) {
     struct member_index member;
     bool is_known = ring_find_member(shard->ring, hello->node, &member);
-    link->hello = *hello;
     link->awaits_membership = true;
-    link_send_hello(shard, link, is_known ? peer_of(shard, member) : NULL, hello->shard_index, hello->is_bulk);
+    link_send_state(shard, link, is_known ? peer_of(shard, member) : NULL);
 }
 
 /* One that was a member, or thinks that it is one, learns from the log that it is none. */
@@ -214,19 +190,14 @@ static bool link_tell_stranger(struct shard *shard, struct link *link, const str
     struct member_index member;
     bool is_known = ring_find_member(shard->ring, hello->node, &member);
     bool is_stranger = !is_known || !ring_is_awaited(shard->ring, member);
-    if (!is_stranger || !is_of_this_cluster(shard, hello) || hello->membership >= roster_version(shard)) {
+    if (!is_stranger || !can_understand(shard, hello) || hello->membership >= roster_version(shard)) {
         return false;
     }
-    link_send_hello(shard, link, NULL, hello->shard_index, hello->is_bulk);
+    link_send_state(shard, link, NULL);
     link->membership = hello->membership;
     roster_tell_link(shard, link);
     link->is_refused = true;
     return true;
-}
-
-static void link_refuse(struct shard *shard, struct link *link, struct member_index member, const char *why) {
-    shard_trace_peer(shard, TRACE_REFUSED, member, why);
-    link_abandon(shard, link, why);
 }
 
 /* False when the link is gone. */
@@ -241,7 +212,7 @@ static bool link_take_knock(struct shard *shard, struct link *link, const struct
     return true;
 }
 
-/* Who answers a knock with HELLO does not know who knocks: the log tells it. False when the link is gone. */
+/* Who answers a knock with STATE does not know who knocks: the log tells it. False when the link is gone. */
 static bool link_hear_door(struct shard *shard, struct link *link, const struct message_hello *hello) {
     if (hello->membership >= roster_version(shard)) {
         link_abandon(shard, link, "address announcement answered with a handshake");
@@ -265,12 +236,12 @@ static bool was_removed(const struct ring *ring, struct node_id node) {
 
 /* It says that it is a node that it has not proved to be. Or it was a member and is none, and tells a later log than
  * ours: a certificate outlives a membership, and the log is not to be had from who was put out of it. */
-static const char *proof_refusal(const struct shard *shard, const struct link *link,
-                                 const struct message_hello *hello) {
+static const char *certificate_refusal(const struct shard *shard, const struct link *link,
+                                       const struct message_hello *hello) {
     if (!link->is_proved) {
         return NULL;
     }
-    if (!node_id_equal(link->proved, hello->node)) {
+    if (!link_matches_certificate(link)) {
         return "the peer's certificate names a different node than its handshake";
     }
     return hello->membership > roster_version(shard) && was_removed(shard->ring, hello->node)
@@ -298,7 +269,7 @@ static void link_trade_tables(struct shard *shard, struct link *link, const stru
 static bool link_greet(struct shard *shard, struct link *link, const struct message_hello *hello) {
     struct member_index member = shard->self;
     struct member_index known;
-    bool is_ahead = is_of_this_cluster(shard, hello) && hello->membership > roster_version(shard);
+    bool is_ahead = can_understand(shard, hello) && hello->membership > roster_version(shard);
     if (is_ahead && (!hello->is_knock || !ring_find_member(shard->ring, hello->node, &known))) {
         link_await_membership(shard, link, hello);
         return true;
@@ -333,7 +304,7 @@ static bool link_greet(struct shard *shard, struct link *link, const struct mess
     link->version = common_version(shard, hello);
     peer->version = link->version;
     peer->release = hello->release;
-    peer->outdated_until = (struct instant){0};
+    peer->refusal = REFUSAL_NONE;
     cluster_version_adopt(shard, hello->cluster_version);
     flush_hear(shard, hello->flushed);
     if (is_new_run) {
@@ -477,7 +448,7 @@ static bool is_expulsion(const struct shard *shard, const struct link *link, con
 
 struct link *shard_link_accept(struct shard *shard, void *handle, struct moment moment) {
     shard_step_begin(shard, moment);
-    struct link *link = link_new(shard, NULL, LINK_GREETING);
+    struct link *link = link_new(shard, NULL, LINK_AWAITS_HELLO);
     link->handle = handle;
     return link;
 }
@@ -486,19 +457,14 @@ void shard_link_connected(struct shard *shard, struct link *link, void *handle, 
     shard_step_begin(shard, moment);
     ENSURE(link->state == LINK_DIALING);
     link->handle = handle;
-    link->state = LINK_GREETING;
+    link->state = LINK_AWAITS_HELLO;
     link->since = moment.now;
     link->last_heard = moment.now;
-    if (link->knocks != NULL) {
-        link_send_hello(shard, link, link->knocks, 0, false);
-        records_tell(shard, shard->self, &link->output);
-        return;
-    }
-    if (!link->lane->dialed_here) {
+    if (link->knocks == NULL && !link->lane->dialed_here) {
         link_abandon(shard, link, "no longer a member");
         return;
     }
-    link_send_hello(shard, link, link->lane->peer, link->lane->peer_shard, link->lane->is_bulk);
+    peer_proof_begin(shard, link);
 }
 
 void shard_link_proved(struct link *link, struct node_id node) {
@@ -511,40 +477,40 @@ void shard_link_closed(struct shard *shard, struct link *link, struct moment mom
     link_end(shard, link, "closed");
 }
 
-/* Such a peer answers no handshake of this node, but it keeps dialling or knocking, so this node meets it either way.
- */
-static void link_refuse_outdated(struct shard *shard, struct link *link, const struct message_hello *hello) {
-    struct member_index member;
-    const bool is_member = ring_find_member(shard->ring, hello->node, &member);
-    if (is_member && proof_refusal(shard, link, hello) == NULL) {
-        shard->peers[member.value].outdated_until = instant_after_ms(shard_now(shard), OUTDATED_MS);
+/* The dialer tells its state first. False when the link is gone. */
+static bool link_take_unproved(struct shard *shard, struct link *link, const struct frame *frame) {
+    const enum peer_proof_step step = peer_proof_receive(shard, link, frame);
+    if (step == PEER_PROOF_PASSED && link->knocks != NULL) {
+        link_send_state(shard, link, link->knocks);
+        records_tell(shard, shard->self, &link->output);
+    } else if (step == PEER_PROOF_PASSED && link->lane != NULL) {
+        link_send_state(shard, link, link->lane->peer);
     }
-    shard_trace_peer(shard, TRACE_OUTDATED_PEER, is_member ? member : shard->self, is_member ? NULL : "unknown");
-    link_abandon(shard, link, "the peer's protocol is not supported");
+    return step != PEER_PROOF_LINK_GONE;
 }
 
 /* False when the link is gone. */
-static bool link_take_first_frame(struct shard *shard, struct link *link, const struct frame *frame) {
-    struct message_hello hello;
+static bool link_take_state(struct shard *shard, struct link *link, const struct frame *frame) {
+    if (frame->kind == MESSAGE_WRONG_PROOF) {
+        peer_proof_on_rejection(shard, link);
+        return false;
+    }
     if (is_expulsion(shard, link, frame)) {
         shard->forced_removal->is_expelled = true;
         link_abandon(shard, link, "this node was declared dead");
         return false;
     }
-    if (frame->kind != MESSAGE_HELLO || !message_decode_hello(frame->body, &hello)) {
-        link_refuse(shard, link, shard->self, "the connection did not start with a handshake");
+    if (frame->kind != MESSAGE_STATE || !message_decode_state(frame->body, &link->hello)) {
+        link_refuse(shard, link, shard->self, "the peer did not complete the handshake");
         return false;
     }
-    if (is_of_this_cluster(shard, &hello) && hello.version < PROTOCOL_VERSION_LEAST) {
-        link_refuse_outdated(shard, link, &hello);
-        return false;
-    }
-    if (is_of_this_cluster(shard, &hello) && forced_removal_must_expel(shard, &hello)) {
+    const struct message_hello hello = link->hello;
+    if (can_understand(shard, &hello) && forced_removal_must_expel(shard, &hello)) {
         link_expel(shard, link, hello.node);
         return true;
     }
     const char *refusal =
-        forced_removal_excludes(shard, hello.node) ? being_removed : proof_refusal(shard, link, &hello);
+        forced_removal_excludes(shard, hello.node) ? being_removed : certificate_refusal(shard, link, &hello);
     if (refusal != NULL) {
         link_refuse(shard, link, shard->self, refusal);
         return false;
@@ -563,6 +529,9 @@ static bool link_receive(struct shard *shard, struct link *link, const struct fr
         link_abandon(shard, link, being_removed);
         return false;
     }
+    if (peer_proof_is_pending(link)) {
+        return link_take_unproved(shard, link, frame);
+    }
     if (link->knocker != NULL) {
         return link_hear_knock(shard, link, frame);
     }
@@ -580,7 +549,7 @@ static bool link_receive(struct shard *shard, struct link *link, const struct fr
         return link_take_users(shard, link, frame);
     }
     if (link->state == LINK_GREETING) {
-        return link_take_first_frame(shard, link, frame);
+        return link_take_state(shard, link, frame);
     }
     if (frame->kind == MESSAGE_PING || frame->kind == MESSAGE_PONG) {
         return link_take_ping(shard, link, frame);
@@ -638,7 +607,9 @@ static void receive_frames(struct shard *shard, struct link *link, struct view b
         shard_step_begin(shard, moment);
         enum frame_status status = frame_reader_next(&link->reader, &bytes, &frame);
         if (status == FRAME_MORE) {
-            if (link->reader.continues && link->lane != NULL) {
+            if (peer_proof_is_pending(link)) {
+                peer_proof_limit_input(shard, link);
+            } else if (link->reader.continues && link->lane != NULL) {
                 progress_peer_moved(shard, link->lane->peer);
             }
             return;

@@ -292,6 +292,7 @@ struct session {
     struct list_node stranger; /* ... and among the strangers */
     struct instant stranger_since;
     struct buffer passwords; /* answers for the command at hand (passwords.h) */
+    uint64_t seek_number;    /* of the unused challenge of GRAMME.MEMBERS SEEK; 0: none */
     struct digest password;  /* by which it came; zero: none was needed */
     bool is_restricted;      /* whether its user may run a command has to be looked at */
     bool is_operators;       /* front_enter_as_operator() */

@@ -46,23 +46,7 @@ static uint64_t client_troubles(struct condition *condition, const struct node *
     return now.ns < condition->full_until.ns ? TROUBLE_CLIENTS_FULL : 0;
 }
 
-/* True once, when it has lasted. */
-static bool begins_to_last(uint32_t *looks, bool is_so) {
-    *looks = !is_so ? 0 : *looks > CONDITION_SAY_LOOKS ? *looks : *looks + 1;
-    return *looks == CONDITION_SAY_LOOKS;
-}
-
-static void log_what_was_compared(struct condition *condition, const struct loop *loop, uint64_t own) {
-    struct member_index member;
-    bool is_own = (own & TROUBLE_OTHER_SECRET) != 0;
-    bool is_others = !is_own && troubles_find_other_secret(loop->shard, &member);
-    if (begins_to_last(&condition->other_secret_looks, is_own || is_others)) {
-        log_event(
-            CONFIG_LOG_ERROR, "secret-differs",
-            "peer=%s why=\"%s cluster-secret differs from that of the other members, so each rejects the contexts that "
-            "the other gives to clients\" do=\"correct cluster-secret in that node's configuration and restart it\"",
-            is_own ? "this" : shard_peer_address(loop->shard, member), is_own ? "this node's" : "its");
-    }
+static void log_empty_folder(struct condition *condition, const struct loop *loop, uint64_t own) {
     if (!condition->has_told_of_empty_folder && (own & TROUBLE_BEGAN_EMPTY) != 0) {
         condition->has_told_of_empty_folder = true;
         log_event(CONFIG_LOG_WARNING, "data-folder-was-empty",
@@ -133,6 +117,6 @@ void condition_look(struct loop *loop) {
     log_majority_loss(condition, loop);
     tell_readiness(condition, node);
     if (condition->looks++ % CONDITION_COMPARE_LOOKS == 0) {
-        log_what_was_compared(condition, loop, own);
+        log_empty_folder(condition, loop, own);
     }
 }

@@ -14,7 +14,6 @@ enum {
     CONDITION_SLOW_LOOKS = 20,    /* in a row: two seconds */
     CONDITION_FULL_MS = 5000,     /* after the last client that found no room */
     CONDITION_COMPARE_LOOKS = 10, /* between two at the other members */
-    CONDITION_SAY_LOOKS = 3,      /* of these, that what they tell must last to be logged */
     CONDITION_START_LOOKS = 20,   /* a node that catches up within these does not log that it had to */
     CONDITION_LOSS_LOOKS = 6000,  /* between two log lines about an unacknowledged loss: ten minutes */
 };
@@ -23,7 +22,6 @@ struct condition {
     uint32_t slow_looks;
     struct instant full_until; /* of clients */
     uint32_t looks;
-    uint32_t other_secret_looks;
     bool has_told_of_empty_folder;
     enum readiness_state told_readiness; /* STARTING: nothing was logged yet */
     uint64_t logged_majority_loss_ms;

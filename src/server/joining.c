@@ -12,6 +12,7 @@
 
 #include <stdatomic.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <time.h>
 
 enum { ASK_EACH_MS = 250, STAGED_ASK_EACH_MS = 100, TIMEOUT_MS = 2000, SAY_EACH_MS = 60000, ERROR_SHOWN_MOST = 300 };
@@ -36,42 +37,53 @@ static const struct member *self_of(const struct joining *joining) {
 
 /* ---- asking ---- */
 
-bool joining_seek(struct client *client, const struct token_secrets *secrets, const struct member *self,
-                  const struct buffer *users, const struct resp_reply **ret_reply) {
-    struct members_seeker seeker = {.cluster = secrets->cluster, .member = *self};
-    char cluster[NODE_ID_TEXT_SIZE];
-    char proof[NODE_ID_TEXT_SIZE];
-    char id[NODE_ID_TEXT_SIZE];
-    char users_hash[NODE_ID_TEXT_SIZE + sizeof(SEEK_PROTOCOL_MARK "65535")];
-    char weight[16];
-    struct node_id bytes;
-    members_prove(&secrets->current, &seeker, seeker.proof);
-    memcpy(bytes.bytes, seeker.cluster.bytes, sizeof(bytes.bytes));
-    node_id_to_text(bytes, cluster);
-    memcpy(bytes.bytes, seeker.proof, sizeof(bytes.bytes));
-    node_id_to_text(bytes, proof);
-    members_hash_users(&secrets->current, users != NULL ? buffer_view(users) : VIEW(""), bytes.bytes);
-    node_id_to_text(bytes, users_hash);
-    if (!node_id_equal(self->id, MEMBERS_INQUIRY_ID)) {
-        (void)snprintf(users_hash + NODE_ID_TEXT_SIZE - 1, sizeof(users_hash) - (NODE_ID_TEXT_SIZE - 1),
-                       SEEK_PROTOCOL_MARK "%u", server_protocol());
+static void write_request(struct buffer *bytes, const struct token_secrets *secrets, const struct member *self,
+                          const struct buffer *users) {
+    struct members_request request = {.protocol = server_protocol(), .seeker = {secrets->cluster, *self}};
+    uint8_t users_hash[16];
+    arc4random_buf(&request.challenge, sizeof(request.challenge));
+    if (users != NULL) {
+        members_hash_users(&secrets->current, buffer_view(users), users_hash);
+        request.users_hash = view_of(users_hash, sizeof(users_hash));
     }
-    node_id_to_text(self->id, id);
-    (void)snprintf(weight, sizeof(weight), "%u", self->weight);
-    struct view request[] = {
-        VIEW("GRAMME.MEMBERS"),
-        VIEW("SEEK"),
-        view_of_string(cluster),
-        view_of_string(proof),
-        view_of_string(id),
-        view_of_string(self->zone),
-        view_of_string(weight),
-        view_of_string(self->client_address),
-        view_of_string(self->peer_address),
-        view_of_string(users_hash),
-    };
-    const size_t last = sizeof(request) / sizeof(request[0]) - 1;
-    return client_ask(client, request, users != NULL ? last + 1 : last, TIMEOUT_MS, ret_reply);
+    members_write_request(bytes, &request);
+}
+
+static struct resp_reply check_answer(const struct token_secrets *secrets, struct view request,
+                                      struct resp_reply answer) {
+    if (answer.kind != RESP_REPLY_BULK) {
+        return answer;
+    }
+    struct reader reader = reader_of(answer.text);
+    const struct view proof = read_bytes(&reader, sizeof(struct proof));
+    answer.text = read_bytes(&reader, reader_left(&reader));
+    return proof_is_valid(secrets, PROOF_OF_SEED, request, answer.text, proof)
+               ? answer
+               : (struct resp_reply){.kind = RESP_REPLY_ERROR, .text = VIEW(MEMBERS_OTHER_SECRET)};
+}
+
+bool joining_seek(struct client *client, const struct token_secrets *secrets, const struct member *self,
+                  const struct buffer *users, struct resp_reply *ret_answer) {
+    struct view words[4] = {VIEW("GRAMME.MEMBERS"), VIEW("SEEK")};
+    const struct resp_reply *reply;
+    if (!client_ask(client, words, 2, TIMEOUT_MS, &reply)) {
+        return false;
+    }
+    if (reply->kind != RESP_REPLY_BULK) {
+        *ret_answer = *reply;
+        return true;
+    }
+    struct buffer request = {0};
+    write_request(&request, secrets, self, users);
+    const struct proof proof = proof_make(secrets, PROOF_OF_SEEKER, reply->text, buffer_view(&request));
+    words[2] = buffer_view(&request);
+    words[3] = view_of(&proof, sizeof(proof));
+    const bool is_answered = client_ask(client, words, 4, TIMEOUT_MS, &reply);
+    if (is_answered) {
+        *ret_answer = check_answer(secrets, buffer_view(&request), *reply);
+    }
+    buffer_release(&request);
+    return is_answered;
 }
 
 /* ---- what was answered ---- */
@@ -172,7 +184,7 @@ static bool try_seed(struct joining *joining, const char *seed, enum joining_end
     char host[MEMBER_ADDRESS_SIZE];
     uint16_t port = 0;
     struct client client;
-    const struct resp_reply *reply;
+    struct resp_reply reply;
     bool is_over = false;
     client_init(&client);
     client.login = &joining->login;
@@ -180,13 +192,13 @@ static bool try_seed(struct joining *joining, const char *seed, enum joining_end
     if (!client_connect(&client, host, port, TIMEOUT_MS) ||
         !joining_seek(&client, &joining->config->secrets, self_of(joining), &joining->users, &reply)) {
         memcpy(joining->problem, client.error, sizeof(joining->problem));
-    } else if (reply->kind == RESP_REPLY_BULK) {
-        is_over = take(joining, reply->text, ret_end);
-    } else if (view_equal(reply->text, VIEW(SEEK_MARK_IS_UNKNOWN))) {
+    } else if (reply.kind == RESP_REPLY_BULK) {
+        is_over = take(joining, reply.text, ret_end);
+    } else if (view_equal(reply.text, VIEW(SEEK_HAS_NO_CHALLENGE))) {
         log_older_peer(seed);
         (void)snprintf(joining->problem, sizeof(joining->problem), "the seed " OLDER_RELEASE_PROBLEM);
     } else {
-        is_over = take_error(joining, reply->text, ret_end);
+        is_over = take_error(joining, reply.text, ret_end);
     }
     client_release(&client);
     return is_over;

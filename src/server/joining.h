@@ -2,10 +2,15 @@
  * the membership log has it.
  *
  *      this node, its store empty                        a seed, any member
- *      GRAMME.MEMBERS SEEK: who I am, and a proof   --->
- *                                                   <--- shape, keyspaces, log, addresses
+ *      GRAMME.MEMBERS SEEK                          --->
+ *                                                   <--- a challenge
+ *      SEEK: who I am, my challenge, and a proof    --->
+ *                                                   <--- a proof; shape, keyspaces, log, addresses
  *      not in the log: logs what the operator is to do, asks again
- *      in the log: starts with it, as one that had it in its store */
+ *      in the log: starts with it, as one that had it in its store
+ *
+ * Each proof (version/proof.h) covers the other side's challenge and the whole message. So the seed lists no node, and
+ * the node believes no log, that does not come from a holder of the cluster's secret. */
 #ifndef GRAMME_SERVER_JOINING_H
 #define GRAMME_SERVER_JOINING_H
 
@@ -14,10 +19,11 @@
 
 #include <signal.h>
 
-/* Sends GRAMME.MEMBERS SEEK for the node `self`, and returns as client_ask() does. Unless `users` is NULL, the member
- * also compares that table with its own. */
+/* Asks a member for the node `self`, and returns false as client_ask() does. Unless `users` is NULL, the member also
+ * compares that table with its own. The answer is valid until the client is used again. A bulk answer is a proved
+ * `members_found`; one whose proof is wrong becomes the error MEMBERS_OTHER_SECRET. */
 bool joining_seek(struct client *client, const struct token_secrets *secrets, const struct member *self,
-                  const struct buffer *users, const struct resp_reply **ret_reply);
+                  const struct buffer *users, struct resp_reply *ret_answer);
 
 enum joining_end {
     JOINING_IS_MEMBER,    /* the log is a log that has this node, and the configuration has the cluster's shape */

@@ -175,6 +175,14 @@ void log_older_peer(const char *address) {
                  "peer=%s why=\"the peer " OLDER_RELEASE_PROBLEM "\" do=\"" OLDER_RELEASE_ADVICE "\"", address);
 }
 
+void log_other_secret(const char *address, bool is_member) {
+    log_repeated(CONFIG_LOG_ERROR, "secret-differs",
+                 (struct log_subject){.kind = "secret-differs", .name = is_member ? address : NULL},
+                 "peer=%s why=\"the peer and this node have a different cluster-secret, so they refuse each other\" "
+                 "do=\"correct cluster-secret on the node that has the wrong one, and restart it\"",
+                 address);
+}
+
 void log_tick(void) {
     write_kept(clock_now_ms());
 }

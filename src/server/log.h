@@ -43,6 +43,9 @@ __attribute__((format(printf, 4, 5))) void log_repeated(enum config_log_level le
                                                         struct log_subject subject, const char *format, ...);
 /* Tells the operator what to do about a node that speaks no protocol of this release. */
 void log_older_peer(const char *address);
+/* The same for a node whose proof of the cluster's secret has failed, or that has rejected this node's. The limit on
+ * repeated lines applies to each member, and to all other peers together. */
+void log_other_secret(const char *address, bool is_member);
 /* Every so often, from one thread: logs what was kept, once its minute is over. */
 void log_tick(void);
 

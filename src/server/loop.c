@@ -275,6 +275,9 @@ static void driver_trace(void *self, const struct trace_record *record) {
     case TRACE_OUTDATED_PEER:
         log_older_peer(record->text != NULL ? record->text : address);
         break;
+    case TRACE_OTHER_SECRET:
+        log_other_secret(record->text != NULL ? record->text : address, record->text == NULL);
+        break;
     case TRACE_ROLLED_BACK:
         log_rolled_back(address, text);
         break;

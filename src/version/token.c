@@ -4,10 +4,11 @@
 #include "base/ensure.h"
 #include "base/mutant.h"
 #include "version/object_codec.h"
+#include "version/proof.h"
 
 /* What is signed: cluster id, u32 key size, key, u8 format, context. What travels: the part from the format on, then
  * the tag. The key's size stands before it, so no other split into key and context has the same bytes. */
-enum { TOKEN_FORMAT = 1, TAG_BYTES = 16 };
+enum { TOKEN_FORMAT = 1, TAG_BYTES = sizeof(struct proof) };
 
 static size_t prologue_bytes(const struct token_secrets *secrets, struct view key) {
     return sizeof(secrets->cluster.bytes) + sizeof(uint32_t) + key.size;
@@ -35,36 +36,13 @@ struct view token_encode(const struct token_secrets *secrets, struct view key, c
     write_u8(&message, TOKEN_FORMAT);
     context_encode(&message, context);
 
-    uint8_t tag[TAG_BYTES];
-    siphash128(&secrets->current, buffer_view(&message), tag);
-    write_bytes(&message, view_of(tag, sizeof(tag)));
+    const struct proof tag = proof_sign(secrets, buffer_view(&message));
+    write_bytes(&message, view_of(&tag, sizeof(tag)));
     ENSURE(message.data == memory);
 
     struct view token = view_slice(buffer_view(&message), prologue, buffer_size(&message) - prologue);
     char *text = arena_take(arena, base64url_encoded_size(token.size));
     return view_of(text, base64url_encode(token, text));
-}
-
-/* Takes as long for any difference, so that no tag can be guessed byte by byte. */
-static bool tag_equal(const uint8_t a[TAG_BYTES], const uint8_t b[TAG_BYTES]) {
-    unsigned different = 0;
-    for (size_t i = 0; i < TAG_BYTES; i++) {
-        different |= (unsigned)(a[i] ^ b[i]);
-    }
-    return different == 0;
-}
-
-static bool token_verify(const struct token_secrets *secrets, struct view message, const uint8_t tag[TAG_BYTES]) {
-    uint8_t expected[TAG_BYTES];
-    siphash128(&secrets->current, message, expected);
-    if (tag_equal(expected, tag)) {
-        return true;
-    }
-    if (!secrets->has_previous) {
-        return false;
-    }
-    siphash128(&secrets->previous, message, expected);
-    return tag_equal(expected, tag);
 }
 
 bool token_decode(const struct token_secrets *secrets, struct view key, struct view text, struct arena *arena,
@@ -81,7 +59,7 @@ bool token_decode(const struct token_secrets *secrets, struct view key, struct v
         return false;
     }
     size_t signed_bytes = prologue + token_bytes - TAG_BYTES;
-    if (!token_verify(secrets, view_of(message.data, signed_bytes), message.data + signed_bytes)) {
+    if (!proof_verify(secrets, view_of(message.data, signed_bytes), view_of(message.data + signed_bytes, TAG_BYTES))) {
         return false;
     }
 

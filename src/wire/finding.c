@@ -31,8 +31,8 @@ static const struct {
          "If its disk is not mounted or 'data' names the wrong folder, stop the node, fix that, and start it once with "
          "'accept-older-data yes-i-know'. If the folder was lost or emptied on purpose, no action is needed"},
     [FINDING_OTHER_SECRET] = {"other-secret", SEVERITY_WARNING,
-                              "has a different cluster-secret from the other nodes, so it and they reject each other's "
-                              "GRAMME.GET contexts: correct its configuration and restart it"},
+                              "has a different cluster-secret from the node that reports this, so the two refuse each "
+                              "other: correct the wrong configuration, and restart that node"},
     [FINDING_DATA_LOST] = {"data-lost", SEVERITY_CRITICAL,
                            "reports lost data: every replica of some partitions was wiped or damaged before any was "
                            "refilled; restore a backup or accept the loss, then run 'gramme cluster acknowledge-loss'"},

@@ -91,8 +91,6 @@ void member_record_encode(struct buffer *buffer, const struct member_record *rec
     write_varint(buffer, report->former);
     write_addresses(buffer, &record->addresses);
     write_varint(buffer, record->condition.troubles);
-    write_u64(buffer, record->condition.secret);
-    write_u64(buffer, record->condition.secret_before);
     bool has_majorities = record->condition.majority_loss.found_ms != 0 || record->condition.is_catching_up;
     bool has_health = has_majorities || report->copied_mib != 0 || record->condition.is_behind ||
                       !region_losses_is_empty(&record->condition.region_losses) ||
@@ -124,8 +122,6 @@ void member_record_encode(struct buffer *buffer, const struct member_record *rec
 static void read_condition(struct reader *reader, struct member_record *record) {
     struct member_condition *condition = &record->condition;
     condition->troubles = read_varint(reader);
-    condition->secret = read_u64(reader);
-    condition->secret_before = read_u64(reader);
     /* These fields are optional, and a tail that is not them is ignored like any that a later version adds. */
     struct reader tail = *reader;
     uint64_t hints = read_varint(&tail);

@@ -36,8 +36,6 @@ bool loss_report_decode(struct reader *reader, struct loss_report *ret_report);
 /* The member's health (members/troubles.h). */
 struct member_condition {
     uint64_t troubles;       /* wire/troubles.h */
-    uint64_t secret;         /* the mark of its cluster-secret, */
-    uint64_t secret_before;  /* and of the one that it still takes; 0: none */
     uint64_t hints;          /* how many it holds for other members, at most UINT32_MAX */
     struct loss_report loss; /* of every replica of a partition */
     bool is_behind;          /* it is not ready, or may lack data of some partitions */

@@ -1,12 +1,5 @@
 #include "wire/members_message.h"
 
-void members_prove(const struct secret *secret, const struct members_seeker *seeker, uint8_t ret_proof[16]) {
-    uint8_t said[sizeof(seeker->cluster.bytes) + sizeof(seeker->member.id.bytes)];
-    memcpy(said, seeker->cluster.bytes, sizeof(seeker->cluster.bytes));
-    memcpy(said + sizeof(seeker->cluster.bytes), seeker->member.id.bytes, sizeof(seeker->member.id.bytes));
-    siphash128(secret, view_of(said, sizeof(said)), ret_proof);
-}
-
 void members_hash_users(const struct secret *secret, struct view users, uint8_t ret_hash[16]) {
     const uint64_t plain = htole64(hash64(users, 0));
     siphash128(secret, view_of(&plain, sizeof(plain)), ret_hash);
@@ -18,7 +11,6 @@ static void write_word(struct buffer *buffer, const char *word) {
 
 void members_write_seeker(struct buffer *buffer, const struct members_seeker *seeker) {
     write_bytes(buffer, view_of(seeker->cluster.bytes, sizeof(seeker->cluster.bytes)));
-    write_bytes(buffer, view_of(seeker->proof, sizeof(seeker->proof)));
     write_bytes(buffer, view_of(seeker->member.id.bytes, sizeof(seeker->member.id.bytes)));
     write_u32(buffer, seeker->member.weight);
     write_word(buffer, seeker->member.zone);
@@ -28,13 +20,27 @@ void members_write_seeker(struct buffer *buffer, const struct members_seeker *se
 
 bool members_read_seeker(struct reader *reader, struct members_seeker *ret_seeker) {
     read_into(reader, ret_seeker->cluster.bytes, sizeof(ret_seeker->cluster.bytes));
-    read_into(reader, ret_seeker->proof, sizeof(ret_seeker->proof));
     read_into(reader, ret_seeker->member.id.bytes, sizeof(ret_seeker->member.id.bytes));
     ret_seeker->member.weight = read_u32(reader);
     member_text_read(reader, ret_seeker->member.zone, sizeof(ret_seeker->member.zone));
     member_text_read(reader, ret_seeker->member.client_address, sizeof(ret_seeker->member.client_address));
     member_text_read(reader, ret_seeker->member.peer_address, sizeof(ret_seeker->member.peer_address));
     return reader_finished(reader);
+}
+
+void members_write_request(struct buffer *buffer, const struct members_request *request) {
+    write_bytes(buffer, view_of(request->challenge.bytes, sizeof(request->challenge.bytes)));
+    write_u16(buffer, request->protocol);
+    write_sized(buffer, request->users_hash);
+    members_write_seeker(buffer, &request->seeker);
+}
+
+bool members_read_request(struct view bytes, struct members_request *ret_request) {
+    struct reader reader = reader_of(bytes);
+    read_into(&reader, ret_request->challenge.bytes, sizeof(ret_request->challenge.bytes));
+    ret_request->protocol = read_u16(&reader);
+    ret_request->users_hash = read_sized(&reader);
+    return members_read_seeker(&reader, &ret_request->seeker);
 }
 
 void members_write_found(struct buffer *buffer, const struct members_found *found) {
@@ -57,11 +63,4 @@ bool members_read_found(struct view bytes, struct members_found *ret_found) {
     ret_found->events = read_sized(&reader);
     ret_found->addresses = read_bytes(&reader, reader_left(&reader));
     return reader_finished(&reader);
-}
-
-uint16_t members_read_seek_protocol(struct view suffix) {
-    const struct view mark = VIEW(SEEK_PROTOCOL_MARK);
-    uint64_t number = 0;
-    const bool is_valid = view_starts_with(suffix, mark) && view_to_uint64(view_from(suffix, mark.size), &number);
-    return is_valid && number <= UINT16_MAX ? (uint16_t)number : 0;
 }

@@ -5,6 +5,7 @@
 
 #include "base/codec.h"
 #include "ring/ring.h"
+#include "version/proof.h"
 
 enum members_question {
     MEMBERS_STATUS = 1,
@@ -19,20 +20,30 @@ enum members_question {
     MEMBERS_FINISH_UPGRADE = 10,
 };
 
-/* Who wants to join, and a proof that it has the secret of the cluster that it names. */
+/* A node that wants to join. */
 struct members_seeker {
     struct cluster_id cluster;
-    uint8_t proof[16];
     struct member member;
 };
 
-void members_prove(const struct secret *secret, const struct members_seeker *seeker, uint8_t ret_proof[16]);
-/* A keyed hash of a table of users, which reveals nothing about its passwords. */
-void members_hash_users(const struct secret *secret, struct view users, uint8_t ret_hash[16]);
 void members_write_seeker(struct buffer *buffer, const struct members_seeker *seeker);
 bool members_read_seeker(struct reader *reader, struct members_seeker *ret_seeker);
 
-/* The answer to SEEK. */
+/* A keyed hash of a table of users, which reveals nothing about its passwords. */
+void members_hash_users(const struct secret *secret, struct view users, uint8_t ret_hash[16]);
+
+/* The request in SEEK (server/joining.h). */
+struct members_request {
+    struct challenge challenge; /* for the seed */
+    uint16_t protocol;          /* the seeker's newest */
+    struct view users_hash;     /* empty: the seed does not compare the users; borrowed */
+    struct members_seeker seeker;
+};
+
+void members_write_request(struct buffer *buffer, const struct members_request *request);
+bool members_read_request(struct view bytes, struct members_request *ret_request);
+
+/* The answer to SEEK, which follows the seed's proof. */
 struct members_found {
     struct ring_options shape;
     uint64_t keyspaces_version; /* 0: those of the configuration, which must be the same everywhere */
@@ -42,13 +53,10 @@ struct members_found {
     /* Where members are now, as addresses_list_add() writes it. */
     struct view addresses;
 };
-/* The seeker's newest protocol follows this mark in SEEK's last word, because a client that has not logged in may send
- * only ten words. */
-#define SEEK_PROTOCOL_MARK "+protocol"
-/* A node below PROTOCOL_VERSION_LEAST does not know the mark and answers this, so it never admits the seeker. */
-#define SEEK_MARK_IS_UNKNOWN "ERR a node id, zone or address is too long"
-/* Reads what follows the hash in that word. Returns 0 if it names no protocol. */
-uint16_t members_read_seek_protocol(struct view suffix);
+
+/* What a node below PROTOCOL_VERSION_LEAST answers when it is asked for a challenge. */
+#define SEEK_HAS_NO_CHALLENGE   "ERR wrong number of arguments for 'gramme.members|seek' command"
+#define MEMBERS_OTHER_SECRET    "WRONGCLUSTER this node has a different cluster-secret"
 #define MEMBERS_RELEASE_TOO_OLD "WRONGCLUSTER the joining node's release is older than the cluster version; upgrade it"
 
 void members_write_found(struct buffer *buffer, const struct members_found *found);

@@ -22,6 +22,21 @@ void message_encode_hello(struct buffer *buffer, const struct message_hello *mes
     write_u16(buffer, message->shard_count);
     write_u16(buffer, message->target_shard);
     write_u8(buffer, message->is_knock ? LINK_KNOCK : message->is_bulk ? LINK_BULK : LINK_SMALL);
+    write_bytes(buffer, view_of(message->to.bytes, sizeof(message->to.bytes)));
+    write_bytes(buffer, view_of(message->challenge.bytes, sizeof(message->challenge.bytes)));
+    frame_end(buffer, frame);
+}
+
+void message_encode_proof(struct buffer *buffer, const struct proof *proof) {
+    frame_end_with(buffer, frame_begin(buffer, MESSAGE_PROOF), view_of(proof->bytes, sizeof(proof->bytes)));
+}
+
+void message_encode_wrong_proof(struct buffer *buffer) {
+    frame_end(buffer, frame_begin(buffer, MESSAGE_WRONG_PROOF));
+}
+
+void message_encode_state(struct buffer *buffer, const struct message_hello *message) {
+    size_t frame = frame_begin(buffer, MESSAGE_STATE);
     write_u64(buffer, message->run);
     write_digest(buffer, message->ring);
     write_digest(buffer, message->keyspaces);
@@ -33,7 +48,6 @@ void message_encode_hello(struct buffer *buffer, const struct message_hello *mes
     write_u64(buffer, message->membership);
     write_u8(buffer, message->is_agreeing ? 1 : 0);
     witness_encode(buffer, &message->remembered);
-    write_bytes(buffer, view_of(message->to.bytes, sizeof(message->to.bytes)));
     floors_encode_rest(buffer, &message->flushed);
     write_u64(buffer, message->tables[TABLE_USERS]);
     release_encode(buffer, &message->release);
@@ -43,7 +57,7 @@ void message_encode_hello(struct buffer *buffer, const struct message_hello *mes
     frame_end(buffer, frame);
 }
 
-static void read_hello_state(struct reader *reader, struct message_hello *message) {
+static void read_state(struct reader *reader, struct message_hello *message) {
     message->run = read_u64(reader);
     message->ring = read_digest(reader);
     message->keyspaces = read_digest(reader);
@@ -55,13 +69,26 @@ static void read_hello_state(struct reader *reader, struct message_hello *messag
     message->membership = read_u64(reader);
     message->is_agreeing = read_u8(reader) != 0;
     (void)witness_decode(reader, &message->remembered);
-    read_into(reader, message->to.bytes, sizeof(message->to.bytes));
     message->flushed = floors_decode_rest(reader, flushed);
     message->tables[TABLE_USERS] = read_u64(reader);
     message->release = release_decode(reader);
     message->tables[TABLE_SETTINGS] = read_u64(reader);
     message->tables[TABLE_FUNCTIONS] = read_u64(reader);
     message->cluster_version = read_u16(reader);
+}
+
+bool message_decode_state(struct view body, struct message_hello *message) {
+    struct reader reader = reader_of(body);
+    struct message_hello whole = *message;
+    read_state(&reader, &whole);
+    /* A later protocol may append: only what this version knows is required. */
+    if (reader.failed || whole.fence > FENCE_NUMBER_MOST || !time_is_sane(whole.wall.ms) ||
+        !time_is_sane(whole.now.ns) || whole.tables[TABLE_USERS] > CONSENSUS_VERSION_MOST ||
+        whole.cluster_version > whole.version) {
+        return false;
+    }
+    *message = whole;
+    return true;
 }
 
 bool message_decode_hello(struct view body, struct message_hello *ret_message) {
@@ -79,14 +106,13 @@ bool message_decode_hello(struct view body, struct message_hello *ret_message) {
     message.is_bulk = purpose == LINK_BULK;
     message.is_knock = purpose == LINK_KNOCK;
     if (message.version >= PROTOCOL_VERSION_LEAST) {
-        read_hello_state(&reader, &message);
+        read_into(&reader, message.to.bytes, sizeof(message.to.bytes));
+        read_into(&reader, message.challenge.bytes, sizeof(message.challenge.bytes));
     }
     /* A later protocol may append: only what this version knows is required. */
     if (reader.failed || message.magic != HELLO_MAGIC || purpose > LINK_KNOCK || message.shard_count == 0 ||
         message.shard_count > LIMIT_SHARDS || message.shard_index >= message.shard_count ||
-        message.target_shard >= LIMIT_SHARDS || message.fence > FENCE_NUMBER_MOST || !time_is_sane(message.wall.ms) ||
-        !time_is_sane(message.now.ns) || message.tables[TABLE_USERS] > CONSENSUS_VERSION_MOST ||
-        message.cluster_version > message.version) {
+        message.target_shard >= LIMIT_SHARDS) {
         return false;
     }
     *ret_message = message;

@@ -8,6 +8,7 @@
 #include "ring/ring.h"
 #include "version/floors.h"
 #include "version/lineage.h"
+#include "version/proof.h"
 #include "wire/frame.h"
 #include "wire/operation.h"
 #include "wire/release.h"
@@ -16,7 +17,8 @@
 
 /* Nodes of neighbouring releases share a cluster during an upgrade. Each names its oldest and newest protocol version
  * in its HELLO, and a connection uses the newest that both support. A node skips messages of an unknown kind, and
- * unknown tagged fields (wire/tagged.h). Bodies never change, except that HELLO and FENCE may grow at their ends.
+ * unknown tagged fields (wire/tagged.h). Bodies never change, except that HELLO, STATE and FENCE may grow at their
+ * ends.
  *
  *      14  this release. It refuses every lower number, so the upgrade to it stops all nodes.
  *      15  PING and PONG tell the requests that their sender has under way. Spoken by gramme-next, which exists to show
@@ -55,9 +57,13 @@ enum message_kind {
     MESSAGE_PROBE_NACK = 23,
     MESSAGE_VERDICTS = 24, /* within a node only */
     MESSAGE_DIAL = 38,     /* within a node only: a u16 member has knocked (links/lane.h) */
+    MESSAGE_PROOF = 57,    /* these two: core/peer_proof.h */
+    MESSAGE_WRONG_PROOF = 58,
+    MESSAGE_STATE = 59,
 };
 
-/* First on every link, from both ends: the dialer's names the shard it wants to speak to. */
+/* What each end says of itself in the handshake. HELLO is the first message of a link, and has the fields up to
+ * `challenge`. STATE has the others, and is sent only to a peer that has proved the cluster's secret. */
 struct message_hello {
     uint32_t magic; /* HELLO_MAGIC */
     uint16_t version_least;
@@ -67,8 +73,11 @@ struct message_hello {
     uint16_t shard_index;
     uint16_t shard_count;
     uint16_t target_shard;
-    bool is_bulk;  /* this link carries large messages, the other one small ones */
-    bool is_knock; /* this link carries the sender's record and nothing else: see links/lane.h */
+    bool is_bulk;      /* this link carries large messages, the other one small ones */
+    bool is_knock;     /* this link carries the sender's record and nothing else: see links/lane.h */
+    struct node_id to; /* the receiver */
+    struct challenge challenge;
+
     uint64_t run;
     struct digest ring;
     struct digest keyspaces;
@@ -80,7 +89,6 @@ struct message_hello {
     bool is_agreeing;           /* an entry of the log is being chosen, as far as the sender knows */
     struct floors flushed;      /* as the sender keeps them (members/flush.h) */
     struct witnessed remembered;  /* of the receiver's store (members/witness.h); store 0: nothing */
-    struct node_id to;            /* the node that is meant; zero: any node */
     uint64_t tables[TABLE_COUNT]; /* the sender's versions; a later table of users follows */
     struct release release;       /* that the sender runs */
     uint16_t cluster_version;     /* members/cluster_version.h */
@@ -185,6 +193,9 @@ struct message_result {
 
 /* Each encodes one whole frame at the end of the buffer. */
 void message_encode_hello(struct buffer *buffer, const struct message_hello *message);
+void message_encode_proof(struct buffer *buffer, const struct proof *proof);
+void message_encode_wrong_proof(struct buffer *buffer);
+void message_encode_state(struct buffer *buffer, const struct message_hello *message);
 void message_encode_ping(struct buffer *buffer, enum message_kind kind, const struct message_ping *message,
                          uint16_t version);
 void message_encode_leaving(struct buffer *buffer);
@@ -201,6 +212,8 @@ void message_add_put(struct buffer *buffer, const struct message_put *message);
 
 /* A handshake below PROTOCOL_VERSION_LEAST is decoded only up to `is_knock`, which is enough to name its sender. */
 bool message_decode_hello(struct view body, struct message_hello *ret_message);
+/* Completes a decoded HELLO. On false, `message` is unchanged. */
+bool message_decode_state(struct view body, struct message_hello *message);
 /* Each decodes a frame's body; false on anything malformed. */
 bool message_decode_ping(const struct frame *frame, struct message_ping *ret_message);
 bool message_decode_put(struct view body, struct message_put *ret_message);

@@ -13,7 +13,7 @@ enum {
     TROUBLE_CLOCK_OFF = 1 << FINDING_CLOCK_OFF,
     TROUBLE_CLIENTS_FULL = 1 << FINDING_CLIENTS_FULL,
     TROUBLE_BEGAN_EMPTY = 1 << FINDING_BEGAN_EMPTY, /* its folder was empty, and the others remember one with data */
-    /* Never told, but found by comparing what members tell. */
+    /* Never gossiped, but found in the handshake. */
     TROUBLE_OTHER_SECRET = 1 << FINDING_OTHER_SECRET,
     /* About the cluster, so a node shows it only for itself: members/data_loss.h. */
     TROUBLE_DATA_LOST = 1 << FINDING_DATA_LOST,

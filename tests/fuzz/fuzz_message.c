@@ -428,13 +428,23 @@ static void check_result_floors(struct view tagged) {
 static void check_membership(struct view body) {
     struct members_found found;
     (void)message_decode_membership(body, &(struct message_membership){0});
+    (void)members_read_request(body, &(struct members_request){0});
     if (members_read_found(body, &found)) {
         check_addresses(found.addresses);
     }
 }
 
+/* The decoders of all its messages get the same bytes. */
+static void check_handshake(struct view body) {
+    struct message_hello hello = {.version = PROTOCOL_VERSION};
+    ENSURE(!message_decode_state(body, &hello) || hello.fence <= FENCE_NUMBER_MOST);
+    if (message_decode_hello(body, &hello)) {
+        ENSURE(hello.shard_count >= 1 && hello.shard_count <= LIMIT_SHARDS && hello.shard_index < hello.shard_count);
+    }
+    ENSURE(!proof_is_valid(&(struct token_secrets){.has_previous = true}, PROOF_OF_DIALER, body, body, body));
+}
+
 static void check_request(uint8_t kind, struct view body) {
-    struct message_hello hello;
     struct message_ping ping;
     struct message_put put;
     struct message_put_answer put_answer;
@@ -443,10 +453,7 @@ static void check_request(uint8_t kind, struct view body) {
     struct message_result result;
     switch (kind) {
     case MESSAGE_HELLO:
-        if (message_decode_hello(body, &hello)) {
-            ENSURE(hello.shard_count >= 1 && hello.shard_count <= LIMIT_SHARDS &&
-                   hello.shard_index < hello.shard_count);
-        }
+        check_handshake(body);
         break;
     case MESSAGE_PING:
         (void)message_decode_ping(&(struct frame){.body = body}, &ping);
@@ -481,7 +488,6 @@ static void check_request(uint8_t kind, struct view body) {
         break;
     case MESSAGE_CLUSTER_VERSION:
         (void)message_decode_cluster_version(body, &(uint16_t){0});
-        (void)members_read_seek_protocol(body);
         break;
     case MESSAGE_SPACE:
         (void)message_decode_space(body);

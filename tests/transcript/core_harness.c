@@ -124,6 +124,9 @@ static void rig_trace(void *self, const struct trace_record *record) {
     case TRACE_OUTDATED_PEER:
         print_format(&rig->log, "outdated %c\n", record->text == NULL ? name : '?');
         break;
+    case TRACE_OTHER_SECRET:
+        print_format(&rig->log, "other secret %c\n", record->text == NULL ? name : '?');
+        break;
     case TRACE_REFUSED:
         print_format(&rig->log, "refused: %s\n", record->text);
         break;

@@ -106,6 +106,10 @@ struct fake_link {
     uint16_t shard; /* of the peer */
     bool is_bulk;
     bool is_woken;
+    bool is_accepted;        /* by the shard */
+    struct view shard_hello; /* the bodies of the handshake so far, in the notation's arena */
+    struct view peer_hello;
+    struct view shard_proof;
 };
 
 /* A request that the shard sent to a peer, waiting for the test to answer it. */
@@ -332,7 +336,15 @@ struct fake_link *link_connects(struct rig *rig, char peer);
 /* A connection from outside. */
 struct fake_link *link_accepts(struct rig *rig, char peer, uint16_t shard, bool is_bulk);
 void link_sends(struct rig *rig, struct fake_link *link, struct view bytes);
-void link_sends_hello(struct rig *rig, struct fake_link *link, const struct message_hello *hello);
+/* The peer's whole handshake, for as long as the link stays open. The transcript shows the shard's as one line. */
+void link_sends_hello(struct rig *rig, struct fake_link *fake, const struct message_hello *hello);
+/* Its parts: HELLO alone; the proof that a peer with these secrets gives next; HELLO and the right PROOF. */
+void link_opens(struct rig *rig, struct fake_link *fake, const struct message_hello *hello);
+struct proof link_proof(const struct fake_link *fake, const struct token_secrets *secrets);
+void link_proves(struct rig *rig, struct fake_link *fake, const struct message_hello *hello);
+/* For the harness, within a step: reads the link's output; plays the peer's whole handshake. */
+void flush_link(struct rig *rig, struct fake_link *fake);
+void give_handshake(struct rig *rig, struct fake_link *fake, const struct message_hello *hello);
 void link_breaks(struct rig *rig, struct fake_link *link);
 void peer_dials(struct rig *rig, char peer);   /* a peer with a lesser id: all its links, greeted */
 void peer_dies(struct rig *rig, char peer);    /* all its links break, dials stay unanswered */

@@ -561,11 +561,17 @@ static void print_coordination(struct rig *rig, const struct frame *frame) {
     }
 }
 
+static const char *handshake_word(const struct rig *rig, uint8_t kind) {
+    return kind == MESSAGE_WRONG_PROOF ? "wrong proof" : rig->last_hello.is_knock ? "knock" : "hello";
+}
+
 void line_of_frame(struct rig *rig, const char *who, const struct frame *frame) {
     line_begin(rig, who);
     switch (frame->kind) {
+    case MESSAGE_WRONG_PROOF:
     case MESSAGE_HELLO:
-        print_format(&rig->log, rig->last_hello.is_knock ? "knock" : "hello");
+    case MESSAGE_STATE:
+        print_format(&rig->log, "%s", handshake_word(rig, frame->kind));
         break;
     case MESSAGE_PUT:
         print_put(rig, frame->body);

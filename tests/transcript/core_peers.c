@@ -101,13 +101,21 @@ static void keep_message(struct rig *rig, const struct fake_link *fake, const st
     buffer_release(&bytes);
 }
 
-static void take_hello(struct rig *rig, struct fake_link *fake, const struct frame *frame) {
-    struct message_hello hello;
-    assert_true(message_decode_hello(frame->body, &hello));
-    rig->last_hello = hello;
-    fake->shard = hello.target_shard;
-    fake->is_bulk = hello.is_bulk;
-    if (rig->shows_links) {
+static void take_handshake(struct rig *rig, struct fake_link *fake, const struct frame *frame) {
+    if (frame->kind == MESSAGE_PROOF) {
+        fake->shard_proof = arena_copy(&rig->notation.arena, frame->body);
+        assert_true(proof_is_valid(&rig->secrets, fake->is_accepted ? PROOF_OF_ACCEPTOR : PROOF_OF_DIALER,
+                                   fake->peer_hello, fake->shard_hello, frame->body));
+        return;
+    }
+    if (frame->kind == MESSAGE_HELLO) {
+        fake->shard_hello = arena_copy(&rig->notation.arena, frame->body);
+    }
+    assert_true(message_decode_hello(fake->shard_hello, &rig->last_hello));
+    assert_true(frame->kind == MESSAGE_HELLO || message_decode_state(frame->body, &rig->last_hello));
+    fake->shard = rig->last_hello.target_shard;
+    fake->is_bulk = rig->last_hello.is_bulk;
+    if (rig->shows_links && frame->kind == (fake->is_accepted ? MESSAGE_STATE : MESSAGE_HELLO)) {
         char who[16];
         name_link(fake, who, sizeof(who));
         line_of_frame(rig, who, frame);
@@ -180,7 +188,9 @@ static void take_frame(struct rig *rig, struct fake_link *fake, const struct fra
     }
     switch (frame->kind) {
     case MESSAGE_HELLO:
-        take_hello(rig, fake, frame);
+    case MESSAGE_PROOF:
+    case MESSAGE_STATE:
+        take_handshake(rig, fake, frame);
         break;
     case MESSAGE_PING:
         rig->pings[index_of(fake->peer)]++;
@@ -238,7 +248,7 @@ static void take_frame(struct rig *rig, struct fake_link *fake, const struct fra
     }
 }
 
-static void flush_link(struct rig *rig, struct fake_link *fake) {
+void flush_link(struct rig *rig, struct fake_link *fake) {
     struct frame frame;
     struct buffer *output = link_output(fake->link);
     struct view bytes = buffer_view(output);
@@ -260,10 +270,7 @@ static void welcome(struct rig *rig, struct fake_link *fake) {
     shard_link_connected(rig->shard, fake->link, fake, rig->moment);
     flush_link(rig, fake);
     struct message_hello hello = rig_hello(rig, fake->peer, fake->shard, fake->is_bulk);
-    struct buffer bytes = {0};
-    message_encode_hello(&bytes, &hello);
-    shard_link_input(rig->shard, fake->link, buffer_view(&bytes), rig->moment);
-    buffer_release(&bytes);
+    give_handshake(rig, fake, &hello);
 }
 
 void rig_flush_links(struct rig *rig) {
@@ -296,6 +303,7 @@ struct message_hello rig_hello(const struct rig *rig, char peer, uint16_t shard,
         .shard_count = (uint16_t)rig->options.peer_shard_count,
         .target_shard = 0,
         .is_bulk = is_bulk,
+        .to = rig->ids[rig->options.self],
         .run = PEER_RUN + index_of(peer) + rig->peer_restarts,
         .ring = ring_digest(rig->ring),
         .keyspaces = keyspace_table_digest(&rig->keyspaces),
@@ -339,7 +347,8 @@ struct fake_link *link_accepts(struct rig *rig, char peer, uint16_t shard, bool 
     for (size_t i = 0; i < RIG_LINKS; i++) {
         struct fake_link *fake = &rig->links[i];
         if (fake->state == FAKE_FREE) {
-            *fake = (struct fake_link){.state = FAKE_OPEN, .peer = peer, .shard = shard, .is_bulk = is_bulk};
+            *fake = (struct fake_link){
+                .state = FAKE_OPEN, .peer = peer, .shard = shard, .is_bulk = is_bulk, .is_accepted = true};
             fake->reader = (struct frame_reader){0};
             step_begin(rig);
             fake->link = shard_link_accept(rig->shard, fake, rig->moment);
@@ -356,13 +365,6 @@ void link_sends(struct rig *rig, struct fake_link *fake, struct view bytes) {
     step_begin(rig);
     shard_link_input(rig->shard, fake->link, bytes, rig->moment);
     step_end(rig);
-}
-
-void link_sends_hello(struct rig *rig, struct fake_link *fake, const struct message_hello *hello) {
-    struct buffer bytes = {0};
-    message_encode_hello(&bytes, hello);
-    link_sends(rig, fake, buffer_view(&bytes));
-    buffer_release(&bytes);
 }
 
 void link_breaks(struct rig *rig, struct fake_link *fake) {

@@ -91,7 +91,7 @@ static void an_outdated_member_is_reported_until_it_is_upgraded(void **state) {
     assert_int_equal(count_findings(rig, FINDING_UNREACHABLE), 1); /* C, and no advice to remove B */
     pass_ms(rig, 200);
     greet(rig, 'B', PROTOCOL_VERSION);
-    assert_false(peer_is_outdated(rig->shard, (struct member_index){1}));
+    assert_int_equal(peer_recent_refusal(rig->shard, (struct member_index){1}), REFUSAL_NONE);
     assert_int_equal(count_findings(rig, FINDING_OLDER_RELEASE), 0);
     rig_forget(rig);
     rig_free(rig);
@@ -106,7 +106,7 @@ static void an_outdated_member_is_known_by_its_knocks_until_they_stop(void **sta
     hello.is_knock = true;
     link_sends_hello(rig, link_accepts(rig, 'B', 0, false), &hello);
     assert_int_equal(count_findings(rig, FINDING_OLDER_RELEASE), 1);
-    pass_ms(rig, OUTDATED_MS);
+    pass_ms(rig, REFUSAL_SHOWN_MS);
     assert_int_equal(count_findings(rig, FINDING_OLDER_RELEASE), 0);
     assert_int_equal(count_findings(rig, FINDING_UNREACHABLE), 2);
     rig_forget(rig);

@@ -204,11 +204,11 @@ static size_t ping_bytes(uint16_t own, uint16_t version) {
 static void check_release(uint16_t protocol, struct release release, const char *shown) {
     struct rig *rig = alone();
     struct fake_link *link = link_connects(rig, 'B');
-    assert_string_equal(rig->last_hello.release.text, GRAMME_VERSION);
     struct message_hello hello = rig_hello(rig, 'B', 0, false);
     hello.version = protocol;
     hello.release = release;
     link_sends_hello(rig, link, &hello);
+    assert_string_equal(rig->last_hello.release.text, GRAMME_VERSION);
     assert_int_equal(lanes_reachable_members(rig->shard), 2);
 
     struct buffer text = {0};

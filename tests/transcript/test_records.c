@@ -359,11 +359,18 @@ static void one_that_is_not_where_it_was_is_looked_for_where_the_configuration_s
 
 /* ---- knocking ---- */
 
+static struct fake_link *knock_reaches_a(struct rig *rig) {
+    struct fake_link *link = link_connects(rig, 'A');
+    const struct message_hello hello = rig_hello(rig, 'A', 0, false);
+    link_proves(rig, link, &hello);
+    return link;
+}
+
 static void one_that_is_not_dialed_knocks(void **state) {
     (void)state;
     struct rig *rig = rig_new((struct rig_options){.members = 2, .self = 1, .stays_alone = true});
     rig->shows_links = true;
-    struct fake_link *link = link_connects(rig, 'A'); /* the first knock comes with the start */
+    struct fake_link *link = knock_reaches_a(rig); /* the first knock comes with the start */
     says(rig, "A: knock");
     assert_string_equal(rig->last_record.addresses.peer, "10.0.0.2:17000");
     link_breaks(rig, link); /* A hangs up */
@@ -389,9 +396,11 @@ static void knock(struct rig *rig, spoil_hello *spoil, const struct member_recor
     if (spoil != NULL) {
         spoil(&hello);
     }
-    message_encode_hello(&frames, &hello);
+    link_sends_hello(rig, link, &hello);
     record_frame(rig, &frames, 'B', 10, record);
-    link_sends(rig, link, buffer_view(&frames));
+    if (link->state == FAKE_OPEN) {
+        link_sends(rig, link, buffer_view(&frames));
+    }
     buffer_release(&frames);
 }
 
@@ -439,7 +448,7 @@ static void contradicted_it_goes_above_what_it_told_and_knocks_again(void **stat
     struct member_record before = record_at("10.0.9.2:7000", "10.0.9.2:17000", 6);
     struct buffer frames = {0};
     pass_ms(rig, 1100);
-    struct fake_link *link = link_connects(rig, 'A');
+    struct fake_link *link = knock_reaches_a(rig);
     uint64_t generation = rig->last_stamp.generation + 1000;
     record_frame(rig, &frames, 'B', generation, &before);
     rig->shows_links = true;
@@ -448,7 +457,7 @@ static void contradicted_it_goes_above_what_it_told_and_knocks_again(void **stat
     says(rig, "closes A");
     pass_ms(rig, 100);
     says(rig, "dials A");
-    (void)link_connects(rig, 'A');
+    (void)knock_reaches_a(rig);
     says(rig, "A: knock");
     assert_true(rig->last_stamp.generation > generation);
     assert_string_equal(rig->last_record.addresses.peer, "10.0.0.2:17000");

@@ -147,42 +147,14 @@ static void what_was_not_seen_is_not_committed(void **state) {
     rig_free(rig);
 }
 
-static void seek(struct rig *rig) {
+static void a_seeker_without_a_challenge_is_told_nothing(void **state) {
+    (void)state;
+    struct rig *rig = rig_new((struct rig_options){0});
+    client(rig, "GRAMME.MEMBERS SEEK request proof");
+    says(rig, "client: -ERR this connection has no unused challenge...");
     client(rig, "GRAMME.MEMBERS SEEK " ID_A " " ID_A " " ID_Z " zone 1 10.0.0.9:7000 10.0.0.9:17000");
-}
-
-static void a_stranger_is_told_nothing(void **state) {
-    (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
-    seek(rig);
-    says(rig, "client: -WRONGCLUSTER...");
+    says(rig, "client: -" MEMBERS_RELEASE_TOO_OLD);
     assert_int_equal(rig->shard->stage->seeker_count, 0);
-    rig_free(rig);
-}
-
-static void a_seeker_must_name_a_protocol_that_the_cluster_speaks(void **state) {
-    (void)state;
-    const char *const suffixes[] = {
-        "", "+", "+addresses", "+addresses13", "+protocol13", "+protocol-1", "+protocol65550"};
-    struct rig *rig = rig_new((struct rig_options){0});
-    struct members_seeker seeker = {
-        .cluster = rig->secrets.cluster,
-        .member = {.zone = "zone", .weight = 1, .client_address = "a:1", .peer_address = "a:2"}};
-    struct node_id bytes;
-    char cluster[NODE_ID_TEXT_SIZE];
-    char proof[NODE_ID_TEXT_SIZE];
-    assert_true(node_id_from_text(ID_Z, &seeker.member.id));
-    members_prove(&rig->secrets.current, &seeker, bytes.bytes);
-    node_id_to_text(bytes, proof);
-    memcpy(bytes.bytes, seeker.cluster.bytes, sizeof(bytes.bytes));
-    node_id_to_text(bytes, cluster);
-    for (size_t i = 0; i < sizeof(suffixes) / sizeof(suffixes[0]); i++) {
-        char line[256];
-        (void)snprintf(line, sizeof(line), "GRAMME.MEMBERS SEEK %s %s %s zone 1 a:1 a:2 %s%s", cluster, proof, ID_Z,
-                       ID_A, suffixes[i]);
-        client(rig, "%s", line);
-        says(rig, "client: -" MEMBERS_RELEASE_TOO_OLD);
-    }
     rig_free(rig);
 }
 
@@ -236,8 +208,7 @@ int main(void) {
         cmocka_unit_test(the_later_list_wins),
         cmocka_unit_test(what_makes_no_sense_is_refused),
         cmocka_unit_test(what_was_not_seen_is_not_committed),
-        cmocka_unit_test(a_stranger_is_told_nothing),
-        cmocka_unit_test(a_seeker_must_name_a_protocol_that_the_cluster_speaks),
+        cmocka_unit_test(a_seeker_without_a_challenge_is_told_nothing),
         cmocka_unit_test(who_waits_to_join_is_forgotten_when_silent),
         cmocka_unit_test(what_seekers_say_is_read_strictly),
     };

@@ -56,8 +56,10 @@ static void probe(json_t *member, const char *problem) {
 /* A node with an older protocol has no finding for the upgraded members that it refuses. */
 static const char *problem_if_running(const struct cluster_state *state, const json_t *member) {
     FOR_EACH(item, cluster_list(state, "findings")) {
-        if (strcmp(cluster_text(item, "name"), finding_name(FINDING_OLDER_RELEASE)) == 0 &&
-            strcmp(cluster_text(item, "member"), cluster_text(member, "client")) == 0) {
+        const char *name = cluster_text(item, "name");
+        const bool is_refusal = strcmp(name, finding_name(FINDING_OLDER_RELEASE)) == 0 ||
+                                strcmp(name, finding_name(FINDING_OTHER_SECRET)) == 0;
+        if (is_refusal && strcmp(cluster_text(item, "member"), cluster_text(member, "client")) == 0) {
             return "is running";
         }
     }

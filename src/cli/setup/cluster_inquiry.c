@@ -16,7 +16,7 @@ static void read_reply(const struct resp_reply *reply, struct inquiry *inquiry) 
     if (reply->kind == RESP_REPLY_ERROR && view_equal(reply->text, VIEW(MEMBERS_OTHER_USERS))) {
         inquiry->result = INQUIRY_OTHER_USERS;
     } else if (reply->kind == RESP_REPLY_ERROR && view_starts_with(reply->text, VIEW("WRONGCLUSTER"))) {
-        bool is_secret = memmem(reply->text.data, reply->text.size, "secret", strlen("secret")) != NULL;
+        bool is_secret = view_equal(reply->text, VIEW(MEMBERS_OTHER_SECRET));
         inquiry->result = is_secret ? INQUIRY_OTHER_SECRET : INQUIRY_OTHER_CLUSTER;
     } else if (reply->kind == RESP_REPLY_BULK && members_read_found(reply->text, &found) &&
                membership_decode(found.events, &log) && ring_new(&log, found.shape, &inquiry->ring) == RING_OK) {
@@ -53,12 +53,12 @@ static struct inquiry inquire(const struct config *config, const char *where, co
     struct member asker = config->members[config->self];
     asker.id = MEMBERS_INQUIRY_ID;
     struct client client;
-    const struct resp_reply *reply;
+    struct resp_reply reply;
     client_init(&client);
     client.login = &login;
     if (client_connect(&client, address.host, address.port, CONNECT_MS) &&
         joining_seek(&client, &config->secrets, &asker, users, &reply)) {
-        read_reply(reply, &inquiry);
+        read_reply(&reply, &inquiry);
     } else {
         (void)snprintf(inquiry.problem, sizeof(inquiry.problem), "%s", client.error);
     }

@@ -385,8 +385,10 @@ void findings_each(const struct shard *shard, void (*visit)(void *context, const
             emit(&survey, FINDING_DECLARED_DEAD, address_of(&survey, member), VIEW(""));
         } else if (member_set_has(&survey.running, member)) {
             report_running(&survey, member);
-        } else if (peer_is_outdated(shard, member)) {
-            emit(&survey, FINDING_OLDER_RELEASE, address_of(&survey, member), VIEW(""));
+        } else if (peer_recent_refusal(shard, member) != REFUSAL_NONE) {
+            const bool is_older = peer_recent_refusal(shard, member) == REFUSAL_OLDER_RELEASE;
+            emit(&survey, is_older ? FINDING_OLDER_RELEASE : FINDING_OTHER_SECRET, address_of(&survey, member),
+                 VIEW(""));
         } else if (!is_unreachable_region(&survey, ring_region_of(shard->ring, member))) {
             report_unreachable(&survey, member);
         }

@@ -319,10 +319,10 @@ static void answer_text(struct shard *shard, const struct origin *origin, struct
 
 /* ---- who wants to join ---- */
 
-static bool is_proved(const struct secret *secret, const struct members_seeker *seeker) {
-    uint8_t proof[16];
-    members_prove(secret, seeker, proof);
-    return memcmp(proof, seeker->proof, sizeof(proof)) == 0;
+static bool is_hash_of_own_users(const struct shard *shard, const struct secret *secret, struct view hash) {
+    uint8_t own[16];
+    members_hash_users(secret, users_table(shard), own);
+    return view_equal(hash, view_of(own, sizeof(own)));
 }
 
 /* Users that come from the configuration are not sent to other nodes, so a new node with other users would let clients
@@ -330,29 +330,33 @@ static bool is_proved(const struct secret *secret, const struct members_seeker *
 static bool lacks_users(const struct shard *shard, const struct members_seeker *seeker, struct view users_hash) {
     const struct token_secrets *secrets = &shard->options.secrets;
     struct member_index member;
-    uint8_t own[16];
     if (users_hash.size == 0 || shard->users->table->version > 0 || users_table(shard).size == 0 ||
         (ring_find_member(shard->ring, seeker->member.id, &member) && ring_phase(shard->ring) != RING_GATHERING)) {
         return false;
     }
-    members_hash_users(is_proved(&secrets->current, seeker) ? &secrets->current : &secrets->previous,
-                       users_table(shard), own);
-    return !view_equal(users_hash, view_of(own, sizeof(own)));
+    return !is_hash_of_own_users(shard, &secrets->current, users_hash) &&
+           !(secrets->has_previous && is_hash_of_own_users(shard, &secrets->previous, users_hash));
 }
 
-static const char *seeker_problem(const struct shard *shard, const struct members_seeker *seeker,
-                                  struct view users_hash, uint16_t protocol) {
-    const struct token_secrets *secrets = &shard->options.secrets;
-    if (memcmp(&seeker->cluster, &secrets->cluster, sizeof(seeker->cluster)) != 0) {
-        return "WRONGCLUSTER this node belongs to another cluster (cluster-id differs)";
+static bool is_valid_member(const struct member *member) {
+    struct membership log = {0};
+    const struct membership_event join = {
+        .lamport = 1, .issuer = member->id, .kind = MEMBERSHIP_JOIN, .member = *member};
+    const bool is_valid = membership_add(&log, &join) == MEMBERSHIP_ADDED;
+    membership_release(&log);
+    return is_valid;
+}
+
+/* For a request whose proof is valid. */
+static const char *seeker_problem(const struct shard *shard, const struct members_request *request) {
+    if (!is_valid_member(&request->seeker.member)) {
+        return "ERR the joining node's id, zone, weight or addresses are not valid";
     }
-    if (!is_proved(&secrets->current, seeker) && !(secrets->has_previous && is_proved(&secrets->previous, seeker))) {
-        return "WRONGCLUSTER this node has a different cluster-secret";
-    }
-    if (protocol < cluster_version_shown(shard) && !node_id_equal(seeker->member.id, MEMBERS_INQUIRY_ID)) {
+    if (request->protocol < cluster_version_shown(shard) &&
+        !node_id_equal(request->seeker.member.id, MEMBERS_INQUIRY_ID)) {
         return MEMBERS_RELEASE_TOO_OLD;
     }
-    return lacks_users(shard, seeker, users_hash) ? MEMBERS_OTHER_USERS : NULL;
+    return lacks_users(shard, &request->seeker, request->users_hash) ? MEMBERS_OTHER_USERS : NULL;
 }
 
 /* The log has only the addresses that members have joined with. A node that has lost its data and moved needs the
@@ -365,33 +369,57 @@ static struct view present_addresses(struct shard *shard) {
     return arena_adopt(&shard->scratch, &list);
 }
 
-static void seek(struct shard *shard, struct reader *reader, const struct origin *origin) {
-    struct members_seeker seeker;
+/* `request` has the seeker's challenge, so the proof holds for this answer only. */
+static void answer_seeker(struct shard *shard, struct node_id seeker, struct view request,
+                          const struct origin *origin) {
     struct buffer events = {0};
+    struct buffer body = {0};
     struct buffer text = {0};
-    const uint16_t protocol = read_u16(reader);
-    const struct view users_hash = read_sized(reader);
-    const char *problem = members_read_seeker(reader, &seeker) ? seeker_problem(shard, &seeker, users_hash, protocol)
-                                                               : "ERR syntax error";
-    if (problem != NULL) {
-        origin_answer_outcome(shard, origin, OUTCOME_REFUSED, problem);
-        return;
-    }
-    if (!node_id_equal(seeker.member.id, MEMBERS_INQUIRY_ID)) {
-        stage_heard(shard, &seeker.member);
-    }
     membership_encode(&events, &shard->roster->log, 0);
     struct members_found found = {
         .shape = ring_options_at_birth(shard->ring),
         .keyspaces_version = shard->options.keyspaces->version,
         .keyspaces = keyspace_table_digest(shard->options.keyspaces),
-        .is_staged = stage_has(shard, seeker.member.id),
+        .is_staged = stage_has(shard, seeker),
         .events = buffer_view(&events),
         .addresses = present_addresses(shard),
     };
-    members_write_found(&text, &found);
+    members_write_found(&body, &found);
+    const struct proof proof = proof_make(&shard->options.secrets, PROOF_OF_SEED, request, buffer_view(&body));
+    write_bytes(&text, view_of(&proof, sizeof(proof)));
+    write_bytes(&text, buffer_view(&body));
     answer_text(shard, origin, &text);
+    buffer_release(&body);
     buffer_release(&events);
+}
+
+static void seek(struct shard *shard, struct reader *reader, const struct origin *origin) {
+    const struct token_secrets *secrets = &shard->options.secrets;
+    char address[MEMBER_ADDRESS_SIZE] = "";
+    member_text_read(reader, address, sizeof(address));
+    const struct view challenge = read_sized(reader);
+    const struct view bytes = read_sized(reader);
+    const struct view proof = read_sized(reader);
+    struct members_request request;
+    const char *problem = NULL;
+    if (!reader_finished(reader) || !members_read_request(bytes, &request)) {
+        problem = "ERR syntax error";
+    } else if (memcmp(&request.seeker.cluster, &secrets->cluster, sizeof(secrets->cluster)) != 0) {
+        problem = "WRONGCLUSTER this node belongs to another cluster (cluster-id differs)";
+    } else if (!proof_is_valid(secrets, PROOF_OF_SEEKER, challenge, bytes, proof)) {
+        shard_trace_peer(shard, TRACE_OTHER_SECRET, shard->self, address);
+        problem = MEMBERS_OTHER_SECRET;
+    } else {
+        problem = seeker_problem(shard, &request);
+    }
+    if (problem != NULL) {
+        origin_answer_outcome(shard, origin, OUTCOME_REFUSED, problem);
+        return;
+    }
+    if (!node_id_equal(request.seeker.member.id, MEMBERS_INQUIRY_ID)) {
+        stage_heard(shard, &request.seeker.member);
+    }
+    answer_seeker(shard, request.seeker.member.id, bytes, origin);
 }
 
 static void commit(struct shard *shard, struct reader *reader, const struct origin *origin) {

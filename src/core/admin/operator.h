@@ -9,8 +9,8 @@
  *      FORCE events              starts to declare members dead without a majority (admin/forced_removal.h)
  *      ACKNOWLEDGE_LOSS          ends the report of lost data (members/data_loss.h)
  *      FINISH_UPGRADE            raises the cluster version (members/cluster_version.h)
- *      SEEK seeker               what a node that has yet to join needs to know, so that it can start as a member as
- *                                soon as it finds itself in the log
+ *      SEEK address challenge    what a node that has yet to join needs to know, so that it can start as a member as
+ *           request proof        soon as it finds itself in the log (server/joining.h)
  *
  * The answer's object carries the text. */
 #ifndef GRAMME_CORE_ADMIN_OPERATOR_H

@@ -21,6 +21,10 @@ struct peer *peer_of(struct shard *shard, struct member_index member) {
     return &shard->peers[member.value];
 }
 
+static bool is_in_handshake(const struct link *link) {
+    return link->state != LINK_DIALING && link->state != LINK_UP;
+}
+
 static bool lane_is_up(const struct lane *lane) {
     return lane != NULL && lane->link != NULL && lane->link->state == LINK_UP && !lane->link->is_refused;
 }
@@ -95,8 +99,9 @@ struct release peer_release(const struct shard *shard, struct member_index membe
     return member_index_equal(member, shard->self) ? release_of_this_build() : shard->peers[member.value].release;
 }
 
-bool peer_is_outdated(const struct shard *shard, struct member_index member) {
-    return shard_now(shard).ns < shard->peers[member.value].outdated_until.ns;
+enum peer_refusal peer_recent_refusal(const struct shard *shard, struct member_index member) {
+    const struct peer *peer = &shard->peers[member.value];
+    return shard_now(shard).ns < peer->refused_until.ns ? peer->refusal : REFUSAL_NONE;
 }
 
 bool peer_first_is_reachable(const struct shard *shard, struct member_index member) {
@@ -229,6 +234,8 @@ static void link_free(struct shard *shard, struct link *link) {
     list_remove(&link->all);
     frame_reader_release(&link->reader);
     buffer_release(&link->output);
+    buffer_release(&link->own_hello);
+    buffer_release(&link->peer_hello);
     pool_give(&shard->link_pool, link);
 }
 
@@ -250,6 +257,11 @@ void link_end(struct shard *shard, struct link *link, const char *why) {
 void link_abandon(struct shard *shard, struct link *link, const char *why) {
     shard->options.driver.link_close(shard->options.driver.self, link);
     link_end(shard, link, why);
+}
+
+void link_refuse(struct shard *shard, struct link *link, struct member_index member, const char *why) {
+    shard_trace_peer(shard, TRACE_REFUSED, member, why);
+    link_abandon(shard, link, why);
 }
 
 void link_wake(struct shard *shard, struct link *link) {
@@ -474,7 +486,7 @@ static void peer_end_lanes(struct shard *shard, struct peer *peer, const char *w
             lane->link->since = shard_now(shard);
             shard_trace_peer(shard, TRACE_LINK_DOWN, peer->member, why);
             shard->up.peer_lost(shard, peer->member);
-        } else if (lane->link != NULL && lane->link->state == LINK_GREETING) {
+        } else if (lane->link != NULL && is_in_handshake(lane->link)) {
             link_abandon(shard, lane->link, why); /* one that is dialed ends when it is connected */
         }
     }
@@ -731,7 +743,7 @@ static void link_check(struct shard *shard, struct link *link) {
         link_abandon(shard, link, "no longer a member");
         return;
     }
-    if (link->state == LINK_GREETING && now - link->since.ns > GREETING_MS * NS_PER_MS) {
+    if (is_in_handshake(link) && now - link->since.ns > GREETING_MS * NS_PER_MS) {
         link_abandon(shard, link, "handshake timed out");
         return;
     }

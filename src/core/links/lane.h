@@ -5,16 +5,17 @@
  *
  *      lane, dialer's end                              link
  *      ------------------                              ----
- *      EMPTY --redial timer--> DIALING --connected--> GREETING --peer's HELLO fits--> UP
- *        ^                        |                       |                            |
- *        +------------------------+------ closed ---------+----------------------------+
+ *      EMPTY --redial timer--> DIALING --connected--> proving --both proofs--> GREETING --peer's STATE fits--> UP
+ *        ^                        |                       |                        |                           |
+ *        +------------------------+------ closed ---------+------------------------+---------------------------+
  *
- *      The acceptor's link begins in GREETING without a lane; the dialer's HELLO tells it which.
+ *      core/peer_proof.h has the two states of proving. The acceptor's link begins in the first, and gets the lane that
+ *      the dialer's HELLO names only when it leaves GREETING.
  *
  * Who dials must know where the other one is, and that may have changed (links/addresses.h). So a node that
- * waits for a dial in vain knocks: its first shard dials the other's first shard for no lane, says HELLO and its own
+ * waits for a dial in vain knocks: its first shard dials the other's first shard for no lane, says STATE and its own
  * record, and is hung up on, or contradicted, and knocks again. The other knows now where to dial, and does. If it has
- * an old log and has never heard of who knocks, it answers with HELLO, and is told the log. A knock never takes a lane,
+ * an old log and has never heard of who knocks, it answers with STATE, and is told the log. A knock never takes a lane,
  * so it may cross anything.
  *
  * What holds: a lane has at most one link; an UP link has a lane, and the lane has it; a watched link heard nothing
@@ -48,9 +49,9 @@ enum {
     RELINK_MS = 2 * REDIAL_MOST_MS, /* between the first link that is back and the last */
     KNOCK_LEAST_MS = 1000,          /* not dialed for so long: knock; doubled each time */
     KNOCK_MOST_MS = 2000,
-    OUTDATED_MS = 5 * KNOCK_MOST_MS, /* a refused peer dials or knocks again well within this time */
-    GREETING_MS = 2000,              /* a link whose HELLO does not come is closed */
-    BULK_BYTES = 64 * 1024,          /* messages from this size on go by the bulk link */
+    REFUSAL_SHOWN_MS = 5 * KNOCK_MOST_MS, /* a refused peer dials or knocks again well within this time */
+    GREETING_MS = 2000,                   /* for the proof, and again for the rest of the handshake */
+    BULK_BYTES = 64 * 1024,               /* messages from this size on go by the bulk link */
     LINK_OUTPUT_MOST = 256 * 1024 * 1024,
     LATER_MS = 1,                 /* what nobody waits for is sent after so long, */
     LATER_BYTES_MOST = 32 * 1024, /* or when there is so much of it */
@@ -64,6 +65,9 @@ struct peer_health {
     struct symptom slow;
 };
 
+/* Why a handshake failed before the proof. */
+enum peer_refusal { REFUSAL_NONE, REFUSAL_OLDER_RELEASE, REFUSAL_OTHER_SECRET };
+
 struct peer {
     struct member_index member;
     struct node_id id;
@@ -72,10 +76,11 @@ struct peer {
     uint32_t requests;    /* that it had under way, as it said last; from PROTOCOL_VERSION_NEXT on */
     uint64_t run;         /* of the peer's process, from its last HELLO */
     uint64_t process;     /* the process_tag() of that run; 0: not heard yet */
-    struct instant process_since;  /* when this shard met that process */
-    uint64_t leaving_run;          /* of the process that said it leaves (links/leaving.h); 0: none did */
-    struct release release;        /* from its last HELLO */
-    struct instant outdated_until; /* see peer_is_outdated() */
+    struct instant process_since; /* when this shard met that process */
+    uint64_t leaving_run;         /* of the process that said it leaves (links/leaving.h); 0: none did */
+    struct release release;       /* from its last HELLO */
+    enum peer_refusal refusal;    /* these two: peer_recent_refusal() */
+    struct instant refused_until;
     struct peer_health health;
     uint64_t round_trip_ns; /* smoothed; 0: not measured yet */
     uint64_t echo_ns;       /* the latest round trip */
@@ -115,33 +120,34 @@ struct lane {
     struct link *link;
 };
 
-enum link_state { LINK_DIALING, LINK_GREETING, LINK_UP };
+enum link_state { LINK_DIALING, LINK_AWAITS_HELLO, LINK_AWAITS_PROOF, LINK_GREETING, LINK_UP };
 
 struct link {
-    struct lane *lane;    /* NULL: accepted, HELLO not seen; or a knock */
+    struct lane *lane;    /* NULL: accepted, STATE not seen; or a knock */
     struct peer *knocks;  /* a knock of ours at that one's door */
     struct peer *knocker; /* a knock of that one: its record comes next */
     void *handle;
     struct list_node all;
     enum link_state state;
     bool silent;
-    bool has_greeted;       /* our HELLO is out */
+    bool has_greeted;       /* our STATE is out */
     bool awaits_keyspaces;  /* GREETING: their table comes before anything else */
     bool awaits_users;      /* GREETING: likewise, behind the keyspaces */
-    bool awaits_membership; /* GREETING: their log, and then their HELLO counts */
-    bool is_refused;        /* by no member: it has been told so, and ends by itself */
+    bool awaits_membership; /* GREETING: their log, and then their STATE counts */
+    bool is_refused;        /* the peer has been told why, and the link ends by itself */
     bool is_proved;         /* who the other end is (shard_link_proved()) */
     struct node_id proved;
     uint64_t membership; /* the version that the other end is known to have */
     struct message_hello hello;
-    bool awake;                    /* the driver was told of the output of this turn */
-    bool has_later;                /* output that may wait, and of which the driver was not told */
-    uint64_t run;                  /* of the process at the other end, from its HELLO */
-    uint16_t version;              /* of the protocol: the latest that both ends speak; 0 before its HELLO */
-    uint64_t rejected_proposal;    /* the greatest id of an optimistic write that this end has rejected */
-    uint32_t pings_open;           /* sent, and not answered by a pong */
-    struct instant probed;         /* when the ping was sent that the next pong answers; 0: that is not known */
-    struct instant pong_due_since; /* the later of the first open ping and the last pong; 0: no ping is open */
+    struct buffer own_hello, peer_hello; /* the bodies that the proofs sign; empty afterwards */
+    bool awake;                          /* the driver was told of the output of this turn */
+    bool has_later;                      /* output that may wait, and of which the driver was not told */
+    uint64_t run;                        /* of the process at the other end, from its HELLO */
+    uint16_t version;                    /* of the protocol: the latest that both ends speak; 0 before its HELLO */
+    uint64_t rejected_proposal;          /* the greatest id of an optimistic write that this end has rejected */
+    uint32_t pings_open;                 /* sent, and not answered by a pong */
+    struct instant probed;               /* when the ping was sent that the next pong answers; 0: that is not known */
+    struct instant pong_due_since;       /* the later of the first open ping and the last pong; 0: no ping is open */
     struct instant probe_at;
     struct instant probed_again; /* when the latest ping was sent, if it repeats an unanswered probe; otherwise 0 */
     struct instant pinged_at;    /* the first ping since the peer was last heard; 0: none */
@@ -191,8 +197,8 @@ struct peer *peer_of(struct shard *shard, struct member_index member);
 uint64_t peer_round_trip_ns(const struct shard *shard, struct member_index member);
 /* All that this shard has received from the members of that region, without TCP and TLS headers. */
 uint64_t lanes_bytes_received_from(const struct shard *shard, struct region region);
-/* Whether the member's last handshake is recent, and was refused for a protocol below PROTOCOL_VERSION_LEAST. */
-bool peer_is_outdated(const struct shard *shard, struct member_index member);
+/* Why the member's last handshake was refused, if that is recent. */
+enum peer_refusal peer_recent_refusal(const struct shard *shard, struct member_index member);
 /* The release that the member ran when it last connected to this shard. The member may be this node. */
 struct release peer_release(const struct shard *shard, struct member_index member);
 /* The first shards hear each other; they are linked, be it silent. */
@@ -244,6 +250,16 @@ struct link *link_new(struct shard *shard, struct lane *lane, enum link_state st
 void link_end(struct shard *shard, struct link *link, const char *why);
 /* The same, by this end. */
 void link_abandon(struct shard *shard, struct link *link, const char *why);
+/* The same, and the reason is logged. */
+void link_refuse(struct shard *shard, struct link *link, struct member_index member, const char *why);
+/* During the handshake: whether this end has opened the connection. */
+static inline bool link_is_dialed(const struct link *link) {
+    return link->lane != NULL || link->knocks != NULL;
+}
+/* False if the peer's certificate names another node than its HELLO. */
+static inline bool link_matches_certificate(const struct link *link) {
+    return !link->is_proved || node_id_equal(link->proved, link->hello.node);
+}
 /* Its output is about to be written to. */
 void link_wake(struct shard *shard, struct link *link);
 /* A link is about to be up, or silent no more. */

@@ -135,14 +135,6 @@ static uint64_t own_generation(const struct shard *shard) {
     return (ms < most_ms ? ms : most_ms) << GENERATION_RUN_BITS | (shard->options.run & run_mask);
 }
 
-static struct member_condition own_condition(const struct shard *shard) {
-    const struct token_secrets *secrets = &shard->options.secrets;
-    return (struct member_condition){
-        .secret = troubles_secret_mark(&secrets->cluster, &secrets->current),
-        .secret_before = secrets->has_previous ? troubles_secret_mark(&secrets->cluster, &secrets->previous) : 0,
-    };
-}
-
 void records_init(struct shard *shard) {
     struct records *records = shard->records;
     size_t capacity = shard_member_capacity(shard);
@@ -158,7 +150,6 @@ void records_init(struct shard *shard) {
     };
     records->seats = ARENA_ARRAY(&shard->permanent, struct gossip_seat, capacity);
     records->of = ARENA_ZEROED(&shard->permanent, struct member_facts, capacity);
-    records->of[shard->self.value].condition = own_condition(shard);
     gossip_init(&records->gossip, port, &shard->blobs, shard->self, (uint32_t)capacity, records->seats,
                 own_generation(shard), shard->options.seed ^ UINT64_C(0x676f73736970), shard_now(shard));
     records_adopt(shard);

@@ -1,7 +1,7 @@
 /* What troubles the members, for those who operate them. Each tells all others in its record
  * (members/member_records.h), so that any of them can be asked about all, one that takes no more clients included. The
- * node knows its disk, memory and clients and says so to its first shard; the clock, the store that others remember,
- * and the secrets are looked at here. */
+ * node knows its disk, memory and clients and says so to its first shard; the clock and the store that others
+ * remember are looked at here. */
 #ifndef GRAMME_CORE_MEMBERS_TROUBLES_H
 #define GRAMME_CORE_MEMBERS_TROUBLES_H
 
@@ -9,9 +9,6 @@
 #include "wire/troubles.h"
 
 struct shard;
-
-/* Of a secret: enough to tell whether two are the same, and nothing about either. */
-uint64_t troubles_secret_mark(const struct cluster_id *cluster, const struct secret *secret);
 
 /* First shard: what the node has found of itself. */
 void troubles_tell(struct shard *shard, uint64_t found);
@@ -25,7 +22,5 @@ uint64_t troubles_of(const struct shard *shard, struct member_index member);
 uint64_t troubles_reported(const struct shard *shard, struct member_index member);
 /* First shard: of this node. */
 uint64_t troubles_own(const struct shard *shard);
-/* First shard: some other member with TROUBLE_OTHER_SECRET. */
-bool troubles_find_other_secret(const struct shard *shard, struct member_index *ret_member);
 
 #endif

@@ -167,6 +167,7 @@ struct shard {
     struct pool link_pool;
     struct list lanes;
     struct list links;
+    uint64_t challenges;      /* how many its links have sent (core/peer_proof.h) */
     struct instant linked_by; /* see lanes_are_coming_up() */
     struct alarm later;       /* output that may wait has done so (links/lane.h) */
 

@@ -22,6 +22,7 @@ enum trace_kind {
     TRACE_PEER_LEAVING,      /* peer: takes no new requests */
     TRACE_REFUSED,           /* text: a frame or link that was refused, and why */
     TRACE_OUTDATED_PEER,     /* peer, or text if it is no member: its protocol is below PROTOCOL_VERSION_LEAST */
+    TRACE_OTHER_SECRET,      /* peer, or text if it is no member: a proof of the cluster's secret has failed */
     TRACE_HINTED,            /* a fallback was asked to stand in for an owner: key, peer: the owner */
     TRACE_HINT_HOME,         /* an owner has what this fallback kept for it: key, peer, object as it was delivered */
     TRACE_HINT_GONE,         /* this fallback deleted its hint, every owner having it: key */

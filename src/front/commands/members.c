@@ -56,7 +56,8 @@ static struct view next_word(struct words *words) {
     return words->call->has_failed ? (struct view){0} : words->call->arguments[words->next++];
 }
 
-static void store_text(struct words *words, struct view word, char *text, size_t size) {
+static void read_text(struct words *words, char *text, size_t size) {
+    const struct view word = next_word(words);
     if (!words->call->has_failed && word.size >= size) {
         call_fail(words->call, VIEW("ERR a node id, zone or address is too long"));
     } else if (!words->call->has_failed && word.size > 0) {
@@ -64,27 +65,14 @@ static void store_text(struct words *words, struct view word, char *text, size_t
     }
 }
 
-static void read_text(struct words *words, char *text, size_t size) {
-    store_text(words, next_word(words), text, size);
-}
-
-static struct node_id parse_id(struct words *words, struct view word) {
+static struct node_id read_id(struct words *words) {
     char text[NODE_ID_TEXT_SIZE] = {0};
     struct node_id id = {{0}};
-    store_text(words, word, text, sizeof(text));
+    read_text(words, text, sizeof(text));
     if (!words->call->has_failed && !node_id_from_text(text, &id)) {
         call_fail(words->call, VIEW("ERR a node id must be 32 hexadecimal digits"));
     }
     return id;
-}
-
-static struct node_id read_id(struct words *words) {
-    return parse_id(words, next_word(words));
-}
-
-static void read_hex16(struct words *words, uint8_t ret[16]) {
-    struct node_id bytes = read_id(words);
-    memcpy(ret, bytes.bytes, sizeof(bytes.bytes));
 }
 
 static uint32_t read_number(struct words *words, uint64_t most, struct view problem) {
@@ -280,37 +268,41 @@ void run_gramme_members_finish_upgrade(struct call *call) {
 
 /* ---- who wants to join ---- */
 
-/* SEEK cluster-id proof id zone weight client-address peer-address [hash-of-users[+protocolNUMBER]] */
+static struct challenge challenge_of(const struct call *call) {
+    return challenge_derive(&call->front->options.secrets, call->session->seek_number, call->session->id);
+}
+
+/* Each challenge is good for one request, on the connection that asked for it. */
+static void submit_seek(struct call *call) {
+    struct buffer *value = &call->front->encoding;
+    const struct challenge challenge = challenge_of(call);
+    call->session->seek_number = 0;
+    buffer_clear(value);
+    write_u8(value, MEMBERS_SEEK);
+    write_sized(value, blob_view(&call->session->address));
+    write_sized(value, view_of(&challenge, sizeof(challenge)));
+    write_sized(value, call->arguments[2]);
+    write_sized(value, call->arguments[3]);
+    submit(call, &text_kind, value);
+}
+
+/* SEEK [request proof]: see server/joining.h. */
 void run_gramme_members_seek(struct call *call) {
-    struct words words = {.call = call, .next = 2};
-    struct membership log = {0};
-    struct membership_event event = {0};
-    struct members_seeker seeker;
+    enum { WORDS_WITHOUT_CHALLENGE_MIN = 9 }; /* of a seeker below PROTOCOL_VERSION_LEAST */
     if (call_must_wait_alone(call)) {
         return;
     }
-    read_hex16(&words, seeker.cluster.bytes);
-    read_hex16(&words, seeker.proof);
-    read_member(&words, &event);
-    const bool names_users = words.next < call->count;
-    const struct view last = names_users ? next_word(&words) : VIEW("");
-    const size_t hash_bytes = view_find(last, '+');
-    const uint16_t protocol = members_read_seek_protocol(view_from(last, hash_bytes));
-    const struct node_id users_hash =
-        names_users ? parse_id(&words, view_slice(last, 0, hash_bytes)) : (struct node_id){0};
-    if (!call->has_failed && words.next < call->count) {
-        call_fail(call, VIEW("ERR syntax error"));
+    if (call->count == 2) {
+        call->session->seek_number = core_random(call->front->port.core) | 1;
+        const struct challenge challenge = challenge_of(call);
+        resp_write_bulk(call->reply, view_of(&challenge, sizeof(challenge)));
+    } else if (call->count >= WORDS_WITHOUT_CHALLENGE_MIN) {
+        call_error(call, VIEW(MEMBERS_RELEASE_TOO_OLD));
+    } else if (call->count != 4) {
+        call_error(call, VIEW("ERR syntax error"));
+    } else if (call->session->seek_number == 0) {
+        call_error(call, VIEW("ERR this connection has no unused challenge; send GRAMME.MEMBERS SEEK first"));
+    } else {
+        submit_seek(call);
     }
-    add_event(&words, &log, &event);
-    if (!call->has_failed) {
-        struct buffer *value = &call->front->encoding;
-        seeker.member = event.member;
-        buffer_clear(value);
-        write_u8(value, MEMBERS_SEEK);
-        write_u16(value, protocol);
-        write_sized(value, view_of(users_hash.bytes, names_users ? sizeof(users_hash.bytes) : 0));
-        members_write_seeker(value, &seeker);
-        submit(call, &text_kind, value);
-    }
-    membership_release(&log);
 }

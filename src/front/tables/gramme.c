@@ -55,7 +55,7 @@ static const struct command members_table[] = {
      PART_OF("gramme.members")},
     {"finish-upgrade", run_gramme_members_finish_upgrade, 2, ADMIN_FLAGS, GROUP_SERVER, NO_KEYS, NULL, "0.6.0",
      "Raises the cluster version, which rules out a rollback", COST_CONSTANT, FOR_CLI, PART_OF("gramme.members")},
-    {"seek", run_gramme_members_seek, -9, ADMIN_FLAGS | COMMAND_NO_AUTH | COMMAND_SECRET, GROUP_SERVER, NO_KEYS, NULL,
+    {"seek", run_gramme_members_seek, -2, ADMIN_FLAGS | COMMAND_NO_AUTH | COMMAND_SECRET, GROUP_SERVER, NO_KEYS, NULL,
      "0.1.0", "Returns what a new node needs to join the cluster", COST_ENTRIES, FOR_JOINING,
      PART_OF("gramme.members")},
     HELP_OF("gramme.members", 0),

@@ -22,9 +22,11 @@ struct description {
 
 static const struct description identity[] = {
     {"cluster-id", .text = "Identifies the cluster. Use the same value on all nodes."},
-    {"cluster-secret", .text = "Signs the contexts that nodes give to clients. Use the same value on all nodes."},
-    {"previous-cluster-secret", .text = "A second secret whose contexts the node also accepts. Set it while you rotate "
-                                        "`cluster-secret`, so that the contexts that clients already hold stay valid."},
+    {"cluster-secret", .text = "Nodes prove this secret to each other when they connect or join, and sign the contexts "
+                               "that they give to clients with it. Use the same value on all nodes."},
+    {"previous-cluster-secret",
+     .text = "A second secret whose proofs and contexts the node also accepts. Set it while you rotate "
+             "`cluster-secret`, so that nodes stay connected and the contexts that clients already hold stay valid."},
     {"node-id", .text = "Identifies this node, and must match the id in one `member` line. Never reuse an id: a node "
                         "that was removed from the cluster can only come back with a new one."},
     {"member", .syntax = "member ID ZONE WEIGHT CLIENT-ADDRESS PEER-ADDRESS",

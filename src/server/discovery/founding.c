@@ -1,37 +1,63 @@
 #include "server/discovery/founding.h"
 
+#include "base/ascii.h"
 #include "base/codec.h"
 #include "base/ensure.h"
 #include "server/clock.h"
 #include "server/config/discovery.h"
 #include "server/lookup.h"
+#include "version/proof.h"
 
-#include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
+#include <stdlib.h>
 
-#define WAITING "The node has no data and is waiting for its cluster"
+#define QUESTION_PATH "/founding/" /* followed by the challenge in hexadecimal */
 
 enum { TIMEOUT_MS = 2000, POLL_MS = 100, REPLY_BYTES_MAX = 4096 };
 
 uint64_t founding_fingerprint(const struct config *config, uint32_t number) {
     struct buffer facts = {0};
-    uint8_t tag[16];
-    buffer_append_view(&facts, VIEW("founders"));
     buffer_append(&facts, &config->secrets.cluster, sizeof(config->secrets.cluster));
     write_u64(&facts, number);
     write_u64(&facts, config->discovery.founders);
     write_u64(&facts, config->partitions);
     write_u64(&facts, config->replicas);
     keyspace_table_encode(&facts, &config->keyspaces);
-    siphash128(&config->secrets.current, buffer_view(&facts), tag);
+    const uint64_t fingerprint = hash64(buffer_view(&facts), 0) | 1;
     buffer_release(&facts);
-    struct reader reader = reader_of(view_of(tag, sizeof(tag)));
-    return read_u64(&reader) | 1;
+    return fingerprint;
 }
 
-void founding_sentence(uint64_t fingerprint, char ret_text[FOUNDING_SENTENCE_SIZE]) {
-    (void)snprintf(ret_text, FOUNDING_SENTENCE_SIZE, WAITING " (%016" PRIx64 ").\n", fingerprint);
+bool founding_answer(const struct config *config, uint64_t fingerprint, struct view path,
+                     char ret_text[FOUNDING_SENTENCE_SIZE]) {
+    struct challenge challenge;
+    if (!view_starts_with(path, VIEW(QUESTION_PATH)) ||
+        !hex_decode(view_from(path, strlen(QUESTION_PATH)), &challenge, sizeof(challenge))) {
+        return false;
+    }
+    if (fingerprint == 0) {
+        (void)snprintf(ret_text, FOUNDING_SENTENCE_SIZE, "The node is not waiting for a cluster.\n");
+        return true;
+    }
+    const uint64_t facts = htole64(fingerprint);
+    const struct proof proof = proof_make(&config->secrets, PROOF_OF_FOUNDER, view_of(&challenge, sizeof(challenge)),
+                                          view_of(&facts, sizeof(facts)));
+    char text[2 * sizeof(proof) + 1] = "";
+    hex_encode(view_of(&proof, sizeof(proof)), text);
+    (void)snprintf(ret_text, FOUNDING_SENTENCE_SIZE, FOUNDING_WAITING " (%s).\n", text);
+    return true;
+}
+
+/* `answer` is the whole HTTP response, which ends with the sentence of founding_answer(). */
+static bool is_proved(const struct config *config, uint32_t number, struct challenge challenge, struct view answer) {
+    const uint64_t facts = htole64(founding_fingerprint(config, number));
+    struct proof proof;
+    const size_t tail = 2 * sizeof(proof) + strlen(").\n");
+    return answer.size >= tail &&
+           hex_decode(view_slice(answer, answer.size - tail, 2 * sizeof(proof)), &proof, sizeof(proof)) &&
+           proof_is_valid(&config->secrets, PROOF_OF_FOUNDER, view_of(&challenge, sizeof(challenge)),
+                          view_of(&facts, sizeof(facts)), view_of(&proof, sizeof(proof)));
 }
 
 static bool has_received(const struct client *client, const char *text) {
@@ -42,23 +68,27 @@ static bool has_received(const struct client *client, const char *text) {
 /* Returns NULL if the node is waiting, and otherwise the reason. The reply must name the node, because an outdated DNS
  * record can lead to another one. */
 static const char *ask(struct client *client, const struct config *config, const char *host, uint32_t number) {
-    char expected[FOUNDING_SENTENCE_SIZE];
-    founding_sentence(founding_fingerprint(config, number), expected);
+    struct challenge challenge;
+    char text[2 * sizeof(challenge) + 1] = "";
+    char question[128];
+    arc4random_buf(&challenge, sizeof(challenge));
+    hex_encode(view_of(&challenge, sizeof(challenge)), text);
+    (void)snprintf(question, sizeof(question), "GET " QUESTION_PATH "%s HTTP/1.1\r\nHost: localhost\r\n\r\n", text);
     if (!client_connect(client, host, (uint16_t)config->http_port, TIMEOUT_MS) ||
-        !client_send(client, VIEW("GET /health/ready HTTP/1.1\r\nHost: localhost\r\n\r\n"), TIMEOUT_MS)) {
+        !client_send(client, view_of_string(question), TIMEOUT_MS)) {
         return client->error;
     }
     int64_t deadline_ms = clock_now_ms() + TIMEOUT_MS;
-    while (!has_received(client, ".\n") && !has_received(client, "ok\n")) {
+    while (!has_received(client, ".\n")) {
         (void)poll(&(struct pollfd){.fd = client->descriptor, .events = POLLIN}, 1, POLL_MS);
         if (!client_poll(client) || clock_now_ms() > deadline_ms || buffer_size(&client->input) > REPLY_BYTES_MAX) {
-            return "its readiness check does not answer";
+            return "its HTTP port does not answer";
         }
     }
-    if (has_received(client, expected)) {
+    if (is_proved(config, number, challenge, buffer_view(&client->input))) {
         return NULL;
     }
-    return has_received(client, WAITING)
+    return has_received(client, FOUNDING_WAITING)
                ? "its secret or its discovery, founders, partitions, replicas or keyspace settings differ"
                : "it is starting, or already belongs to a cluster";
 }

@@ -197,15 +197,18 @@ static void answer_safe_to_stop(const struct node *node, struct visitor *visitor
 static bool answer_health(struct monitor *monitor, struct visitor *visitor) {
     const bool needs_quorums = view_equal(visitor->request.path, VIEW("/health/serving"));
     bool is_ready = needs_quorums || view_equal(visitor->request.path, VIEW("/health/ready"));
+    const uint64_t fingerprint = atomic_load(&monitor->node->founding_fingerprint);
+    char founding[FOUNDING_SENTENCE_SIZE];
+    if (founding_answer(monitor->node->config, fingerprint, visitor->request.path, founding)) {
+        say(visitor, 200, founding);
+        return true;
+    }
     if (!is_ready && !view_equal(visitor->request.path, VIEW("/health/live"))) {
         return false;
     }
     const struct shard_health health = node_figures(monitor->node).health;
-    uint64_t fingerprint = atomic_load(&monitor->node->founding_fingerprint);
     if (is_ready && fingerprint != 0) {
-        char text[FOUNDING_SENTENCE_SIZE];
-        founding_sentence(fingerprint, text);
-        say(visitor, 503, text);
+        say(visitor, 503, FOUNDING_WAITING ".\n");
     } else if (is_ready && !serves(monitor->node)) {
         say(visitor, 503, "The node is starting or stopping, and does not accept clients.\n");
     } else if (is_ready && health.readiness != READINESS_READY) {

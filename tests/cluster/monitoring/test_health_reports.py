@@ -75,17 +75,13 @@ def test_a_disk_that_is_slow_full_or_broken():
         assert code == 1 and any(sentence in waited for sentence in said), waited
 
 
-def test_a_clock_a_secret_and_a_memory():
-    settings = {1: {"memory-limit": "64mb", "storage": "memory"}, 2: {"cluster-secret": os.urandom(16).hex()}}
+def test_a_clock_and_a_memory():
     with Cluster(4, start=False, clock_offsets_ms=(7200000,)) as cluster:
-        off, short, odd, asked = cluster.nodes
-        for node in (short, odd):
-            cluster.write_config(node, settings[node.index])
-        odd.rewrite_config((f"cluster-secret {cluster.secret}\n", ""))
+        off, short, other, asked = cluster.nodes
+        cluster.write_config(short, {"memory-limit": "64mb", "storage": "memory"})
         began = time.monotonic()
         cluster.start()
-        sentences = {off: "has a clock that is over a minute off", short: "has no memory left",
-                     odd: "has a different cluster-secret from the other nodes"}
+        sentences = {off: "has a clock that is over a minute off", short: "has no memory left"}
 
         with asked.connect() as connection:
             for number in range(400):
@@ -93,7 +89,7 @@ def test_a_clock_a_secret_and_a_memory():
                     connection.command("SET", f"large:{number}", "v" * 256 * 1024)
 
         def all_are_told():
-            texts = [gramme(node, "status")[1] + gramme(node, "check")[1] for node in (asked, odd)]
+            texts = [gramme(node, "status")[1] + gramme(node, "check")[1] for node in (asked, other)]
             return all(text.count(f"{address(node)} {sentence}") == 2 for text in texts
                        for node, sentence in sentences.items())
         wait_until(all_are_told, "every node reports each problem")
@@ -101,11 +97,10 @@ def test_a_clock_a_secret_and_a_memory():
         assert not any(f"{address(asked)} {sentence}" in said for sentence in sentences.values()), said
         code, said = gramme(asked, "wait-healthy", "--timeout", "0")
         assert code == 1 and any(sentence in said for sentence in sentences.values()), said
-        wait_until(lambda: "event=secret-differs" in odd.log_text(), "its log tells, too")
         status = json.loads(gramme(asked, "status", "--json")[1])
         troubles = {member["client"]: member["troubles"] for member in status["members"]}
         assert troubles == {address(off): ["clock-off"], address(short): ["memory-short"],
-                            address(odd): ["other-secret"], address(asked): []}, troubles
+                            address(other): [], address(asked): []}, troubles
         assert off.info("health")["gramme_health_clock_off"] == "1"
         assert 1 <= off.log_text().count("event=clock-off") <= 1 + (time.monotonic() - began) / 60
 

@@ -77,7 +77,7 @@ class OldSeed(socketserver.StreamRequestHandler):
         with contextlib.suppress(ConnectionError):
             while read_reply(self.rfile):
                 self.server.requests += 1
-                self.wfile.write(b"-ERR a node id, zone or address is too long\r\n")
+                self.wfile.write(b"-ERR wrong number of arguments for 'gramme.members|seek' command\r\n")
 
 
 def test_a_joining_node_names_its_older_seed_and_keeps_waiting():

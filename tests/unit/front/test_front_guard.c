@@ -22,7 +22,7 @@ static void test_door_stays_open(void **state) {
     struct world *world = *state;
     session_guard(world->session);
     ask(world, "AUTH joe a", "-WRONGPASS invalid username-password pair or user is disabled.\r\n");
-    ask(world, "GRAMME.MEMBERS SEEK a b c d e f g", "-ERR a node id must be 32 hexadecimal digits\r\n");
+    ask(world, "GRAMME.MEMBERS SEEK a", "-ERR syntax error\r\n");
     assert_false(session_wants_close(world->session));
 }
 

@@ -13,7 +13,7 @@ static struct member_record example(void) {
     return (struct member_record){
         .report = {.run = 99, .drained = 7, .filled = 6, .clean = 300, .to_fill = 2, .former = 16384},
         .addresses = {.client = "[2001:db8::1]:7000", .peer = "a.example:17000"},
-        .condition = {.troubles = 5, .secret = 77, .secret_before = 78},
+        .condition = {.troubles = 5},
     };
 }
 
@@ -76,8 +76,7 @@ static void the_largest_fits_into_gossip(void **state) {
     const uint64_t most = UINT64_MAX >> 8;
     struct member_record record = {
         .report = {UINT64_MAX, most, most, most, 16384, 16384, most, 0},
-        .condition = {
-            UINT64_MAX, UINT64_MAX, UINT64_MAX, UINT32_MAX, {most, most}, true, {most, most}, .is_catching_up = true}};
+        .condition = {UINT64_MAX, UINT32_MAX, {most, most}, true, {most, most}, .is_catching_up = true}};
     struct member_record read;
     struct buffer bytes = {0};
     record.report.copied_mib = UINT32_MAX;
