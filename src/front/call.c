@@ -71,12 +71,18 @@ static struct view shown(struct view text, size_t most) {
     return view_slice(text, 0, size < most ? size : most);
 }
 
+/* A whole command may have been sent as one argument. */
+static struct view shown_name(const struct call *call, size_t place) {
+    const struct view name = shown(call->arguments[place], SHOWN_BYTES);
+    return secret_may_be_among(call->arguments, call->count) ? view_truncated(name, view_find(name, ' ')) : name;
+}
+
 void call_unknown_subcommand(struct call *call) {
     struct buffer *upper = &call->front->encoding;
     buffer_clear(upper);
     text_append_upper(upper, view_of_string(call->command->name));
-    CALL_ERROR_OF(call, VIEW("ERR unknown subcommand '"), shown(call->arguments[1], SHOWN_BYTES), VIEW("'. Try "),
-                  buffer_view(upper), VIEW(" HELP."));
+    CALL_ERROR_OF(call, VIEW("ERR unknown subcommand '"), shown_name(call, 1), VIEW("'. Try "), buffer_view(upper),
+                  VIEW(" HELP."));
 }
 
 void call_subcommand_syntax_error(struct call *call) {
@@ -89,9 +95,10 @@ void call_subcommand_syntax_error(struct call *call) {
 
 static void call_unknown(struct call *call) {
     uint8_t *text = arena_take(call->turn->arena, 2 * SHOWN_BYTES);
+    const bool has_secret = secret_may_be_among(call->arguments, call->count);
     size_t used = 0;
     for (size_t i = 1; i < call->count && used < SHOWN_BYTES; i++) {
-        struct view argument = shown(call->arguments[i], SHOWN_BYTES - used);
+        struct view argument = shown(has_secret ? VIEW(SECRET_REDACTED) : call->arguments[i], SHOWN_BYTES - used);
         text[used++] = '\'';
         if (argument.size > 0) {
             memcpy(text + used, argument.data, argument.size);
@@ -100,8 +107,8 @@ static void call_unknown(struct call *call) {
         text[used++] = '\'';
         text[used++] = ' ';
     }
-    CALL_ERROR_OF(call, VIEW("ERR unknown command '"), shown(call->arguments[0], SHOWN_BYTES),
-                  VIEW("', with args beginning with: "), view_of(text, used));
+    CALL_ERROR_OF(call, VIEW("ERR unknown command '"), shown_name(call, 0), VIEW("', with args beginning with: "),
+                  view_of(text, used));
 }
 
 /* ---- arguments ---- */

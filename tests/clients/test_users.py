@@ -3,6 +3,7 @@
 is told the same."""
 
 import random
+import re
 import sys
 
 import differential
@@ -64,9 +65,14 @@ def of_user(connection):
     return sorted({*user[b"flags"]} - {b"sanitize-payload"}), len(user[b"passwords"]), user[b"keys"], user[b"channels"]
 
 
+def without_password(reply):
+    """Redis repeats any rule that it refuses, and Gramme only one that is about commands, keys or channels."""
+    return re.sub(r"(?<=modifier ')(?![-+~%&(]).*(?=': )", "(redacted)", reply) if isinstance(reply, str) else reply
+
+
 def both(redis, gramme, question):
     """The two answers, if they differ."""
-    right, ours = acl_reply_of_7_0(question(redis)), question(gramme)
+    right, ours = without_password(acl_reply_of_7_0(question(redis))), question(gramme)
     return [] if ours == right else [f"    gramme {ours!r}\n    redis  {right!r}"]
 
 
@@ -165,7 +171,8 @@ def test_who_logs_in_is_told_the_same():
         redis = RedisCluster(1)
         try:
             told = [f"{command}\n    gramme {ours!r}\n    redis  {right!r}" for (command, ours), (_, right)
-                    in zip(talk(gramme.nodes[0].port), talk(redis.nodes[0].port)) if ours != acl_reply_of_7_0(right)]
+                    in zip(talk(gramme.nodes[0].port), talk(redis.nodes[0].port))
+                    if ours != without_password(acl_reply_of_7_0(right))]
             assert not told, "\n".join(told)
         finally:
             redis.close()

@@ -15,9 +15,10 @@ enum { ARGUMENT_BYTES_MAX = 256 };
 static struct view argument_shown(const struct call *call, size_t place) {
     const struct view argument = call->arguments[place];
     command_handler *run = call->command->run;
-    if (run == run_acl_setuser) {
+    /* A word after a lone `>` may be the password. */
+    if (run == run_acl_setuser && place > 2 && !view_equal(call->arguments[place - 1], VIEW(">"))) {
         const struct view marks = VIEW("><#!");
-        const size_t mark = place > 2 && argument.size > 0 ? view_find(marks, argument.data[0]) : marks.size;
+        const size_t mark = argument.size > 0 ? view_find(marks, argument.data[0]) : marks.size;
         if (mark == marks.size) {
             return argument;
         }

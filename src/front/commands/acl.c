@@ -3,6 +3,7 @@
 #include "front/commands/commands.h"
 #include "front/access/denials.h"
 #include "front/access/passwords.h"
+#include "front/access/secrets.h"
 #include "front/scripts/scripted.h"
 #include "front/table_change.h"
 #include "front/threads.h"
@@ -305,7 +306,7 @@ static bool rules_are_good(struct call *call, struct user *user, const struct vi
     for (size_t i = 0; i < count; i++) {
         const char *problem = problem_of(call->front, user, rules[i]);
         if (problem != NULL) {
-            CALL_ERROR_OF(call, VIEW("ERR Error in ACL SETUSER modifier '"), typed[i], VIEW("': "),
+            CALL_ERROR_OF(call, VIEW("ERR Error in ACL SETUSER modifier '"), secret_shown_rule(typed, i), VIEW("': "),
                           view_of_string(problem));
             return false;
         }
@@ -357,7 +358,8 @@ void run_acl_setuser(struct call *call) {
         const struct view first = call->arguments[next];
         rules[count] = take_rule(call, &next);
         if (rule_is_open_selector(rules[count])) {
-            CALL_ERROR_OF(call, VIEW("ERR Unmatched parenthesis in acl selector starting at '"), first, VIEW("'."));
+            CALL_ERROR_OF(call, VIEW("ERR Unmatched parenthesis in acl selector starting at '"),
+                          secret_shown_rule(&first, 0), VIEW("'."));
             return;
         }
         word_count += rule_is_selector(rules[count]) ? words_count(rules[count]) : 1;

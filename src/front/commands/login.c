@@ -4,6 +4,7 @@
 #include "front/commands/commands.h"
 #include "front/access/denials.h"
 #include "front/access/passwords.h"
+#include "front/access/secrets.h"
 #include "front/threads.h"
 #include "front/access/users.h"
 
@@ -46,7 +47,10 @@ static bool log_in(struct call *call, struct view name, struct view password) {
     if (is_in) {
         session_become(front, call->session, name, answer.word);
     } else if (is_answered) {
-        denials_add_password(front, call->session, call->turn->wall, call->arguments[0], name);
+        /* A name that no user has may be the password, in the wrong place. */
+        const bool is_user = users_find(buffer_view(&front->users), name, &(struct user_line){0});
+        denials_add_password(front, call->session, call->turn->wall, call->arguments[0],
+                             is_user ? name : VIEW(SECRET_REDACTED));
         audit_failed_login(call, name);
         call_error(call, VIEW("WRONGPASS invalid username-password pair or user is disabled."));
     }
@@ -104,7 +108,8 @@ static bool hello_options(struct call *call) {
             }
             i += 1;
         } else {
-            CALL_ERROR_OF(call, VIEW("ERR Syntax error in HELLO option '"), call->arguments[i], VIEW("'"));
+            CALL_ERROR_OF(call, VIEW("ERR Syntax error in HELLO option '"),
+                          secret_shown(call->command, call->arguments, i), VIEW("'"));
             return false;
         }
     }

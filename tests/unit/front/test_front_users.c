@@ -201,12 +201,13 @@ static void test_bad_rules(void **state) {
     struct world *world = *state;
     ask(world, "ACL SETUSER a +nosuch",
         "-ERR Error in ACL SETUSER modifier '+nosuch': Unknown command or category name in ACL\r\n");
-    ask(world, "ACL SETUSER a on foo", "-ERR Error in ACL SETUSER modifier 'foo': Syntax error\r\n");
+    ask(world, "ACL SETUSER a on foo", "-ERR Error in ACL SETUSER modifier '(redacted)': Syntax error\r\n");
     ask(world, "ACL SETUSER a #12",
-        "-ERR Error in ACL SETUSER modifier '#12': The password hash must be exactly 64 characters and contain only "
+        "-ERR Error in ACL SETUSER modifier '(redacted)': The password hash must be exactly 64 characters and contain "
+        "only "
         "lowercase hexadecimal characters\r\n");
     ask(world, "ACL SETUSER a <none",
-        "-ERR Error in ACL SETUSER modifier '<none': The password you are trying to remove from the user does not "
+        "-ERR Error in ACL SETUSER modifier '(redacted)': The password you are trying to remove from the user does not "
         "exist\r\n");
     ask(world, "ACL SETUSER a \"(~b) +get)\"",
         "-ERR Error in ACL SETUSER modifier '(~b) +get)': A rule in a selector cannot end with ')'; write '[)]' "
@@ -256,17 +257,61 @@ static void test_the_log_of_refusals(void **state) {
     ask(world, "ACL LOG", "*0\r\n");
 }
 
-/* Even if they take long. */
-static void test_passwords_are_not_in_the_slow_log(void **state) {
+/* Neither by an error, nor by MONITOR, ACL LOG or the slow log, and also not after a typing error. */
+static void test_passwords_are_never_repeated(void **state) {
     struct world *world = *state;
     ask(world, "CONFIG SET slowlog-log-slower-than 0", "+OK\r\n");
-    world_send(world, "AUTH alice sesame\r\nACL SETUSER alice on >sesame\r\nCONFIG SET requirepass sesame\r\n");
-    world_send(world, "HELLO 2 AUTH bob sesame\r\n");
-    (void)world_take(world);
-    world_send(world, "SLOWLOG GET\r\n");
-    struct view log = world_take(world);
-    assert_true(view_has(log, "(redacted)"));
-    assert_false(view_has(log, "sesame"));
+    static const char *const commands[] = {
+        "AUTH alice sesame",
+        "AUTH sesame alice",
+        "ACL SETUSER alice on >sesame",
+        "ACL SETUSER alice on > sesame",
+        "ACL SETUSER alice > +sesame",
+        "ACL SETUSER alice <sesame",
+        "ACL SETUSER alice (>sesame",
+        "ACL SETUSER >sesame x",
+        "ACL SETUSR alice >sesame",
+        "ACL \"SETUSER alice >sesame\"",
+        "ACL DRYRUN default AUTH sesame",
+        "ACL DRYRUN default CONFIG SET requirepass sesame",
+        "COMMAND GETKEYS MIGRATE h 1 k 0 1 AUTH sesame",
+        "MIGRATE h 1 k 0 1 AUTH sesame",
+        "HELLO 2 AUTH bob sesame",
+        "HELLO 2 AUTH sesame",
+        "HELLO 2 AUHT bob sesame",
+        "HELLO 2 sesame",
+        "HELLO sesame",
+        "HELLO 2 AUTH default open sesame",
+        "AUHT sesame",
+        "\"AUTH sesame\"",
+        "CONFG SET requirepass sesame",
+        "CONFIG SET masterauth sesame",
+        "CONFIG SET requirpass sesame",
+        "CONFIG SET maxmemory 0 masterauth sesame",
+        "CONFIG SET requirepass open sesame x",
+        "CONFIG SET requirepass=sesame",
+        "MULTI",
+        "CONFIG SET tls-key-file-pass sesame",
+        "EXEC",
+        "CONFIG SET requirepass sesame",
+        "ACL LOG",
+        "SLOWLOG GET 100",
+    };
+    struct session *monitor = world_open(world);
+    ask_as(world, monitor, "MONITOR", "+OK\r\n");
+    struct view reply = {0};
+    for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++) {
+        world_send(world, commands[i]);
+        world_send(world, "\r\n");
+        reply = world_take(world);
+        if (view_has(reply, "sesame")) {
+            fail_msg("%s: %.*s", commands[i], (int)reply.size, (const char *)reply.data);
+        }
+    }
+    assert_true(view_has(buffer_view(&monitor->output), "\"HELLO\""));
+    assert_false(view_has(buffer_view(&monitor->output), "sesame"));
+    assert_true(view_has(reply, "$10\r\nmasterauth\r\n$10\r\n(redacted)\r\n"));
+    assert_true(view_has(reply, "$23\r\nslowlog-log-slower-than\r\n$1\r\n0\r\n"));
 }
 
 #define WORLD_TEST(name) cmocka_unit_test_setup_teardown(name, world_setup, world_teardown)
@@ -286,7 +331,7 @@ int main(void) {
         WORLD_TEST(test_bad_rules),
         WORLD_TEST(test_what_is_told),
         WORLD_TEST(test_the_log_of_refusals),
-        WORLD_TEST(test_passwords_are_not_in_the_slow_log),
+        WORLD_TEST(test_passwords_are_never_repeated),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
