@@ -1,8 +1,7 @@
 #include "cli/address.h"
 
-#include "base/view.h"
+#include "base/utf8.h"
 #include "server/config.h"
-#include "server/config/words.h"
 
 #include <stdio.h>
 
@@ -10,10 +9,23 @@ struct address address_default(void) {
     return (struct address){.host = "127.0.0.1", .port = 7001, .text = "127.0.0.1:7001"};
 }
 
+/* Removes the spaces and quotes that come with an address that was pasted, or passed through a file of variables. */
+static struct view unwrap(struct view text) {
+    const struct view no_break_space = VIEW("\xc2\xa0");
+    while (blank_size(text) > 0) {
+        text = view_from(text, blank_size(text));
+    }
+    text = view_trimmed(text);
+    text.size -= view_ends_with(text, no_break_space) ? no_break_space.size : 0;
+    const bool is_quoted =
+        text.size >= 2 && (text.data[0] == '"' || text.data[0] == '\'') && text.data[text.size - 1] == text.data[0];
+    return is_quoted ? view_slice(text, 1, text.size - 2) : text;
+}
+
 /* What stands in a URL before the path, if it is one of a Redis client; a user or a password would not be used. */
 static struct view strip(struct view text) {
     static const struct view scheme = {(const uint8_t *)"redis://", 8};
-    text = word_strip(text);
+    text = unwrap(text);
     if (text.size <= scheme.size || !view_equal_ignoring_case(view_slice(text, 0, scheme.size), scheme)) {
         return text;
     }

@@ -132,7 +132,7 @@ int login_read_password(const struct command *command, const char *path, char re
     size_t size = fread(bytes, 1, sizeof(bytes), file);
     (void)fclose(file);
     struct buffer text = {0};
-    bool is_text = encoding_read(view_of(bytes, size), &text) != ENCODING_UNKNOWN;
+    bool is_text = encoding_read(view_of(bytes, size), &text);
     buffer_append_byte(&text, '\0');
     const char *password = (const char *)buffer_view(&text).data;
     size_t length = strcspn(password, "\r\n");

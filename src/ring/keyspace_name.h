@@ -16,4 +16,12 @@ static inline struct view keyspace_prefix_of_name(struct view name) {
     return view_equal(name, VIEW(TABLES_KEYSPACE_NAME)) ? internal_key_mark() : name;
 }
 
+#define PREFIX_IS_NO_PATTERN                                                                                           \
+    "a prefix is not a pattern and cannot contain '*'; for the keys that match lock:*, write lock:"
+
+/* Taken literally, such a prefix would cover none of the keys that its writer means. Stored tables may have one. */
+static inline bool prefix_is_pattern(struct view prefix) {
+    return view_find(prefix, '*') < prefix.size;
+}
+
 #endif

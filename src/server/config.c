@@ -8,6 +8,7 @@
 #include "server/config/encoding.h"
 #include "server/config/environment.h"
 #include "server/config/parser.h"
+#include "server/config/paths.h"
 #include "server/config/settings.h"
 #include "server/config/text_file.h"
 #include "server/control_group.h"
@@ -53,13 +54,13 @@ static bool parse_all(struct parser *parser, struct view text) {
         }
     }
     parser->config.secrets.has_previous = settings_line_of(parser, "previous-cluster-secret") != 0;
+    parser->base = VIEW(""); /* the paths that discovery derives from `data` have it already */
     if (!finish_discovery(parser)) {
         return false;
     }
     parser->config.has_dynamodb_secret = settings_line_of(parser, "dynamodb-secret") != 0;
     return settings_check_presence(parser) && finish_regions(parser) && take_shape(parser) && finish_tls(parser) &&
-           finish_members(parser) && finish_moved_port(parser) && finish_keyspaces(parser) &&
-           parser_settle_doubt(parser);
+           finish_members(parser) && finish_moved_port(parser) && finish_keyspaces(parser);
 }
 
 enum sources { TEXT_ONLY, ENVIRONMENT_AND_TEXT };
@@ -69,14 +70,15 @@ static bool parse_text_of(struct view text, const char *file_name, enum sources 
     struct parser *parser = calloc(1, sizeof(*parser));
     ENSURE(parser != NULL);
     parser->file_name = file_name;
+    parser->base = path_base_of(sources == TEXT_ONLY ? "" : file_name);
     parser->shape = shape;
     parser->error = ret_error;
     settings_init(parser);
     struct buffer decoded = {0};
     bool legal =
-        encoding_read(text, &decoded) != ENCODING_UNKNOWN
+        encoding_read(text, &decoded)
             ? (sources == TEXT_ONLY || environment_read_settings(parser)) && parse_all(parser, buffer_view(&decoded))
-            : parser_fail(parser, "the file is in UTF-32 or damaged UTF-16; save it as UTF-8");
+            : parser_fail(parser, "the file is damaged, or in UTF-16 without a byte order mark; save it as UTF-8");
     if (legal) {
         *ret_config = parser->config;
     } else {

@@ -1,12 +1,9 @@
 /* A node's configuration: lines of `name value...`. A setting that is unknown, there twice, out of range or missing is
  * an error that names the line; nothing is guessed and nothing ignored.
  *
- * Files are read as people save and type them (server/config/words.h, encoding.h): in UTF-8 or UTF-16, with any line
- * ends, names and choices in any case, `name = value` and `name: value`, quotes of any kind. In plain double quotes all
- * means itself. Sizes are in bytes, or have k, m, g or t behind them (1 GB, 1gib: powers of 1024); times are in the
- * unit of their setting, or have us, ms, s, min, h or d behind them.
- *
- *     # words are separated by blanks; "a word with blanks" stands in quotes; a word that begins with # ends the line
+ * server/config/words.h has the syntax of a line, and paths.h says where relative paths lead. Sizes are in bytes, or
+ * have k, m, g or t behind them (1 GB, 1gib: powers of 1024); times are in the unit of their setting, or have us, ms,
+ * s, min, h or d behind them.
  *
  * Settings and values can also come from the environment (server/config/environment.h).
  *
@@ -183,7 +180,14 @@ bool config_is_in_environment(void);
 bool config_setting_is_in_environment(const struct config *config, const char *setting);
 /* Appends the lines that a file needs in place of the setting's variable. `requirepass` and the cluster's secrets were
  * kept out of the file on purpose, so their lines only refer to the variable. */
-bool config_lines_of_variable(const char *setting, struct buffer *lines, struct config_error *ret_error);
+bool config_lines_of_variable(const struct config *config, const char *setting, struct buffer *lines,
+                              struct config_error *ret_error);
+/* Appends one word that is read back as `value`. Returns false and appends nothing if no word can hold it. */
+bool config_append_value(struct buffer *line, struct view value);
+bool config_can_hold(const char *value);
+/* Appends a line with the path of `name` in the folder, or of the folder if `name` is empty. If no word can hold the
+ * path, the line has no value, which config_parse() refuses. */
+void config_append_path(struct buffer *text, const char *setting, const char *folder, const char *name);
 /* Removes all settings from this process's environment. */
 void config_clear_environment(void);
 /* Reports the variables that look like a setting but are none. They are not errors, because other programs set

@@ -14,21 +14,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-static bool sets_in(struct view line, struct view name, enum words_style style) {
-    struct words words;
-    return words_split(line, style, &words) == WORDS_OK && words.count > 0 &&
-           view_equal_ignoring_case(settings_main_name(words.word[0].text), name);
-}
-
-static bool sets(struct view line, struct view name) {
-    return sets_in(line, name, WORDS_PLAIN) || sets_in(line, name, WORDS_LOOSE);
-}
-
 static bool is_replaced(struct view line, struct view settings) {
     struct view setting;
+    const struct view name = settings_main_name(line_name(line));
     bool is_there = false;
     while (!is_there && line_take(&settings, &setting)) {
-        is_there = sets(line, view_slice(setting, 0, view_find(setting, ' ')));
+        is_there = view_equal_ignoring_case(name, line_name(setting));
     }
     return is_there;
 }
@@ -57,7 +48,7 @@ const char *config_rewrite(const char *path, struct view settings) {
     (void)snprintf(beside, sizeof(beside), "%s.rewritten", path);
     (void)unlink(beside); /* of one that was cut short */
     bool is_read = stat(path, &about) == 0 && text_file_read(path, &bytes, &(struct config_error){0});
-    if (is_read && encoding_read(buffer_view(&bytes), &before) == ENCODING_UNKNOWN) {
+    if (is_read && !encoding_read(buffer_view(&bytes), &before)) {
         is_read = false;
         errno = EILSEQ;
     }

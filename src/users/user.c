@@ -119,7 +119,7 @@ static const char *apply_access_key(struct user *user, struct view rule) {
 
 #define RATE_RULE "ratelimit:"
 
-bool rule_is_rate_limit(struct view rule) {
+static bool rule_is_rate_limit(struct view rule) {
     const size_t size = VIEW(RATE_RULE).size;
     return rule.size >= size && is(view_slice(rule, 0, size), RATE_RULE);
 }

@@ -45,7 +45,6 @@ static inline bool rule_is_selector(struct view rule) {
     return rule.size > 0 && rule.data[0] == '(' && rule.data[rule.size - 1] == ')';
 }
 
-bool rule_is_rate_limit(struct view rule);
 /* Identifies the user's limit in base/rate_limiter.h. */
 uint64_t user_limit_id(struct view name);
 

@@ -1,5 +1,5 @@
 /* Configurations: any bytes are read or refused with a sentence; and one that is legal means the same with the mark of
- * its encoding before it, as editors put it there. */
+ * its encoding before it, as editors put it there. Any bytes that can be written as a word are read back. */
 #include "base/buffer.h"
 #include "base/ensure.h"
 #include "server/config.h"
@@ -59,7 +59,21 @@ static void load_from_environment(struct view input) {
     environ = before;
 }
 
+static void write_and_split(struct view value) {
+    struct buffer line = {0};
+    struct arena arena = {0};
+    struct words words;
+    buffer_append_view(&line, VIEW("name "));
+    if (word_append(&line, value)) {
+        ENSURE(words_split(buffer_view(&line), &arena, &words) == NULL && words.count == 2);
+        ENSURE(view_equal(words.word[1].text, value) && view_equal(line_name(buffer_view(&line)), VIEW("name")));
+    }
+    arena_release(&arena);
+    buffer_release(&line);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
+    write_and_split(view_of(data, size));
     load_from_environment(view_of(data, size));
     struct view text = view_of(data, size);
     struct buffer marked = {0};

@@ -51,7 +51,8 @@ static bool open_folder(struct dev_cluster *cluster, const char *folder) {
     if (realpath(folder, cluster->folder) == NULL) {
         return fail(cluster, EXIT_CODE_FAILURE, "cannot use the folder %s: %s", folder, strerror(errno));
     }
-    if (strlen(cluster->folder) > CONFIG_PATH_SIZE - 32 || strpbrk(cluster->folder, "\"\n\r\t") != NULL) {
+    if (strlen(cluster->folder) > CONFIG_PATH_SIZE - 32 || strpbrk(cluster->folder, "\"\n\r\t") != NULL ||
+        !config_can_hold(cluster->folder)) {
         return fail(cluster, EXIT_CODE_FAILURE, "the path %s is too long, or contains a quote, tab or line break",
                     cluster->folder);
     }
@@ -195,7 +196,7 @@ static void write_config(struct buffer *text, const struct dev_cluster *cluster,
     buffer_printf(text, "# Created by 'gramme dev'. After editing, validate it with 'gramme check-config FILE'.\n");
     buffer_printf(text, "cluster-id %s\ncluster-secret %s\nnode-id %s\n", birth->cluster, birth->secret,
                   birth->nodes[own]);
-    buffer_printf(text, "data \"%s/data\"\n", cluster->nodes[own].folder);
+    config_append_path(text, "data", cluster->nodes[own].folder, "data");
     buffer_printf(text, "storage %s\n", shape->storage != NULL ? shape->storage : "rocksdb");
     buffer_printf(text, "durability %s\n", shape->durability != NULL ? shape->durability : "sync");
     buffer_printf(text, "shards %u\n", shape->shards != 0 ? shape->shards : 1);
@@ -213,7 +214,7 @@ static void write_config(struct buffer *text, const struct dev_cluster *cluster,
         buffer_printf(text, "write-quorum %u\n", shape->write_quorum);
     }
     if (cluster->nodes[own].unix_socket[0] != '\0') {
-        buffer_printf(text, "unix-socket \"%s\"\n", cluster->nodes[own].unix_socket);
+        config_append_path(text, "unix-socket", cluster->nodes[own].unix_socket, "");
     }
     buffer_printf(text, "http-port %u\n", cluster->nodes[own].http_port);
     buffer_printf(text, "dynamodb-port %u\ndynamodb-secret %s\ndynamodb-tables-grow yes\n",

@@ -2,6 +2,7 @@
 #include "cli/login.h"
 #include "cli/restore/run.h"
 #include "ring/database.h"
+#include "ring/keyspace_name.h"
 #include "server/config.h"
 
 enum { INTO, PREFIX, DATABASE, TABLE, AS, TIMEOUT, SOURCE, LOGIN = SOURCE + SOURCE_OPTION_COUNT };
@@ -26,6 +27,9 @@ static const char *find_conflict(const struct option *options) {
     /* An unset shell variable must not turn the restore of one prefix into that of all keys. */
     if (options[PREFIX].value != NULL && options[PREFIX].value[0] == '\0') {
         return "--prefix is empty; leave it out to restore all keys";
+    }
+    if (options[PREFIX].value != NULL && prefix_is_pattern(view_of_string(options[PREFIX].value))) {
+        return "--prefix: " PREFIX_IS_NO_PATTERN;
     }
     if (options[TABLE].value != NULL && options[TABLE].value[0] == '\0') {
         return "--table is empty; leave it out to restore all keys and tables";

@@ -153,9 +153,9 @@ static bool write_keys(struct restore_run *run, bool is_same_cluster) {
                                  "the restore stopped before its last key%s%s. It is safe to run it again",
                                  job_ok(&run->job) ? ": " : "", job_ok(&run->job) ? run->sender.client.error : "");
     } else if (run->keys == run->left_out && restore_is_filtered(&run->options)) {
-        (void)restore_report_add(&run->report, FINDING_MISSING, "no-keys",
-                                 "the backup has no live key that matches; --prefix is not a pattern, and a key that "
-                                 "was already deleted needs an earlier backup");
+        (void)restore_report_add(
+            &run->report, FINDING_MISSING, "no-keys",
+            "the backup has no live key that matches; a key that was already deleted needs an earlier backup");
     }
     return is_sent;
 }

@@ -112,12 +112,7 @@ static const char *const shared_settings[] = {
 };
 
 static bool is_shared(const struct config *member, struct view line) {
-    struct view name = word_strip(line);
-    size_t size = 0;
-    while (size < name.size && name.data[size] > ' ' && name.data[size] != '=' && name.data[size] != ':') {
-        size++;
-    }
-    name = view_slice(name, 0, size);
+    const struct view name = line_name(line);
     for (size_t i = 0; i < sizeof(shared_settings) / sizeof(shared_settings[0]); i++) {
         if (word_is(name, shared_settings[i])) {
             return !config_setting_is_in_environment(member, shared_settings[i]);
@@ -139,7 +134,7 @@ static bool copy_shared_variables(struct buffer *to, const struct config *member
     bool is_read = true;
     for (size_t i = 0; is_read && i < sizeof(shared_settings) / sizeof(shared_settings[0]); i++) {
         is_read = !config_setting_is_in_environment(member, shared_settings[i]) ||
-                  config_lines_of_variable(shared_settings[i], to, ret_error);
+                  config_lines_of_variable(member, shared_settings[i], to, ret_error);
     }
     return is_read;
 }
@@ -183,8 +178,7 @@ static int write_joined(struct new_nodes *nodes, struct buffer *to) {
         config_release(&member);
         return new_nodes_fail(nodes, EXIT_CODE_CONFIGURATION, "%s", error.text);
     }
-    bool is_read =
-        text_file_read(nodes->member, &bytes, &error) && encoding_read(buffer_view(&bytes), &text) != ENCODING_UNKNOWN;
+    bool is_read = text_file_read(nodes->member, &bytes, &error) && encoding_read(buffer_view(&bytes), &text);
     buffer_release(&bytes);
     copy_shared(to, &member, buffer_view(&text));
     write_seeds(to, &member);
@@ -210,6 +204,12 @@ static void write_regions(const struct new_nodes *nodes, struct buffer *to) {
     }
 }
 
+static void write_member(const struct new_node *node, struct buffer *to) {
+    buffer_printf(to, "member %s ", node->id);
+    (void)config_append_value(to, view_of_string(node->zone)); /* check_text() refuses a line without it */
+    buffer_printf(to, " 1 %s %s\n", node->address, node->peer_address);
+}
+
 static int write_founded(struct new_nodes *nodes, struct buffer *to) {
     char cluster[NODE_ID_TEXT_SIZE];
     char secret[NODE_ID_TEXT_SIZE];
@@ -232,17 +232,30 @@ static int write_founded(struct new_nodes *nodes, struct buffer *to) {
     }
     write_regions(nodes, to);
     for (size_t i = 0; i < nodes->count; i++) {
-        const struct new_node *node = &nodes->nodes[i];
-        buffer_printf(to, "member %s %s 1 %s %s\n", node->id, node->zone, node->address, node->peer_address);
+        write_member(&nodes->nodes[i], to);
     }
     return EXIT_CODE_OK;
 }
 
 /* --- One node's configuration ------------------------------------------------------------------------------------ */
 
+/* An option's path counts from the working directory, but in the configuration it would count from the file. */
+static int make_absolute(const char *path, char ret_path[PATH_MAX]) {
+    char here[PATH_MAX];
+    return path[0] == '/' || getcwd(here, sizeof(here)) == NULL
+               ? snprintf(ret_path, PATH_MAX, "%s", path)
+               : snprintf(ret_path, PATH_MAX, "%s/%s", strcmp(here, "/") == 0 ? "" : here, path);
+}
+
 static void name_data(const struct new_nodes *nodes, const struct new_node *node, char data[PATH_MAX]) {
     const char *told = nodes->is_service ? SERVICE_DATA : nodes->data;
-    (void)snprintf(data, PATH_MAX, told != NULL ? "%s" : "%.4000s/data", told != NULL ? told : node->folder);
+    if (told == NULL) {
+        (void)snprintf(data, PATH_MAX, "%.4000s/data", node->folder);
+    } else if (strchr("~$", told[0]) != NULL || path_is_remote(view_of_string(told))) {
+        (void)snprintf(data, PATH_MAX, "%s", told); /* check_text() says what is wrong with it */
+    } else {
+        (void)make_absolute(told, data);
+    }
 }
 
 static void write_own(const struct new_nodes *nodes, const struct new_node *node, struct buffer *to) {
@@ -251,10 +264,10 @@ static void write_own(const struct new_nodes *nodes, const struct new_node *node
     buffer_printf(to,
                   "\n"
                   "# Settings for this node only.\n"
-                  "node-id %s\n"
-                  "data \"%s\"\n"
-                  "empty-folder stop\n",
-                  node->id, data);
+                  "node-id %s\n",
+                  node->id);
+    config_append_path(to, "data", data, "");
+    buffer_printf(to, "empty-folder stop\n");
     buffer_printf(to, "http-port %u\n", node->http_port);
     if (node->dynamodb_port != 0) {
         buffer_printf(to, "dynamodb-port %u\n", node->dynamodb_port);
@@ -264,15 +277,15 @@ static void write_own(const struct new_nodes *nodes, const struct new_node *node
     if (nodes->is_service) {
         buffer_printf(to, "unix-socket \"" SERVICE_SOCKET "\"\n");
     } else if (strlen(node->folder) + sizeof("/" SOCKET_NAME) <= CONFIG_SOCKET_PATH_SIZE) {
-        buffer_printf(to, "unix-socket \"%s/" SOCKET_NAME "\"\n", node->folder);
+        config_append_path(to, "unix-socket", node->folder, SOCKET_NAME);
     }
     if (nodes->member != NULL) {
-        buffer_printf(to, "member %s %s 1 %s %s\n", node->id, node->zone, node->address, node->peer_address);
+        write_member(node, to);
     }
     if (nodes->speaks_tls) {
-        buffer_printf(to,
-                      "tls-cert-file \"%s/node.crt\"\ntls-key-file \"%s/node.key\"\ntls-ca-cert-file \"%s/ca.crt\"\n",
-                      node->folder, node->folder, node->folder);
+        config_append_path(to, "tls-cert-file", node->folder, "node.crt");
+        config_append_path(to, "tls-key-file", node->folder, "node.key");
+        config_append_path(to, "tls-ca-cert-file", node->folder, "ca.crt");
     }
     if (nodes->is_insecure) {
         buffer_printf(to, "insecure-bind yes-i-know\n");
@@ -310,10 +323,7 @@ static void name_folder(struct new_nodes *nodes, size_t index) {
 
 static int name_folders(struct new_nodes *nodes, const char *folder) {
     char absolute[PATH_MAX];
-    char here[PATH_MAX];
-    int size = folder[0] == '/' || getcwd(here, sizeof(here)) == NULL
-                   ? snprintf(absolute, sizeof(absolute), "%s", folder)
-                   : snprintf(absolute, sizeof(absolute), "%s/%s", strcmp(here, "/") == 0 ? "" : here, folder);
+    int size = make_absolute(folder, absolute);
     if (size <= 0 || size > CONFIG_PATH_SIZE - 64 || strpbrk(absolute, "\"'\\\n\r\t") != NULL) {
         return new_nodes_fail(nodes, EXIT_CODE_USAGE,
                               "the path %s is too long, or contains a quote, backslash, tab or line break", folder);
@@ -360,6 +370,12 @@ static int certify(struct new_nodes *nodes, const struct new_node *node, struct 
 static int look_at(struct new_nodes *nodes, const struct new_node *node, struct view text) {
     char data[PATH_MAX];
     name_data(nodes, node, data);
+    if (!config_can_hold(data)) {
+        return new_nodes_fail(nodes, EXIT_CODE_USAGE,
+                              "a configuration file cannot hold the path %.4000s, because of its quotes and "
+                              "backslashes; choose another --data",
+                              data);
+    }
     if (node->staged[0] == '\0' && folder_has_entries(data)) {
         return new_nodes_fail(nodes, EXIT_CODE_FAILURE, "%s is not empty: a new node needs an empty data folder", data);
     }

@@ -162,6 +162,10 @@ void run_gramme_keyspace_set(struct call *call) {
     if (!read_prefix(call, &change.keyspace)) {
         return;
     }
+    if (prefix_is_pattern(keyspace_prefix(&change.keyspace))) {
+        call_error(call, VIEW("ERR " PREFIX_IS_NO_PATTERN));
+        return;
+    }
     /* An operator may choose the tables' home before the first table has created their keyspace. */
     if (key_is_internal(keyspace_prefix(&change.keyspace))) {
         change.keyspace.consistency = CONSISTENCY_LINEARIZABLE;

@@ -8,7 +8,8 @@
 static const struct command keyspace_table[] = {
     {"set", run_gramme_keyspace_set, -3, ADMIN_FLAGS, GROUP_SERVER, NO_KEYS, NULL, "0.1.0",
      "Creates or changes the keyspace for a key prefix", COST_MEMBERS,
-     "Takes a prefix and any of `consistency eventual|linearizable`, `read-quorum n`, `write-quorum n`, "
+     "Takes a prefix, which is not a pattern and cannot contain `*`, and any of `consistency eventual|linearizable`, "
+     "`read-quorum n`, `write-quorum n`, "
      "`primary-read-quorum n`, `primary-write-quorum n`, "
      "`maxmemory bytes`, `maxmemory-policy name`, "
      "`conflict siblings|lww`, `durability sync|interval|none`, `write-scope local|all-regions`, "

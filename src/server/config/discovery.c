@@ -71,8 +71,9 @@ static bool read_domain(struct parser *parser) {
     domain.size -= domain.data[domain.size - 1] == '.' ? 1 : 0;
     if (strspn(host, "0123456789.") == strlen(host) ||
         !copy_name(domain, discovery->domain, sizeof(discovery->domain))) {
-        return parser_fail(parser, "discovery must be a DNS name of at most %zu bytes, with or without :PORT, not '%s'",
-                           sizeof(discovery->domain) - 1, discovery->address);
+        return parser_fail(parser,
+                           "discovery must be a DNS name of at most %zu bytes, with or without :PORT, not '%.*s'",
+                           sizeof(discovery->domain) - 1, SHOWN(view_of_string(discovery->address)));
     }
     return discovery->port <= UINT16_MAX - PEER_PORT_OFFSET ||
            parser_fail(parser, "the port of discovery must be at most %d, because the peer port is %d above it",
@@ -115,7 +116,7 @@ static bool derive_secret(struct parser *parser) {
         return parser_fail(parser, "discovery also needs cluster-secret (create one with 'openssl rand -hex 16'), or a "
                                    "certificate authority in tls-ca-cert-file and tls-ca-key-file");
     }
-    if (!text_file_read_value(parser, tls->authority_key, &key)) {
+    if (!text_file_read_value(parser, tls->authority_key, tls->authority_key, &key)) {
         return false;
     }
     /* Copies of one key may differ in their line ends. */
@@ -137,7 +138,7 @@ static bool read_generation(struct parser *parser) {
     if (access(path, F_OK) != 0) {
         return true;
     }
-    if (!text_file_read_value(parser, path, &text)) {
+    if (!text_file_read_value(parser, path, path, &text)) {
         return false;
     }
     if (!line_take(&text, &line) || !view_to_uint64(line, &generation) || generation > UINT32_MAX) {

@@ -2,6 +2,8 @@
 
 #include "base/ascii.h"
 #include "base/heap.h"
+#include "server/buffer_printf.h"
+#include "server/config/paths.h"
 #include "server/config/settings.h"
 #include "server/config/text_file.h"
 #include "server/config_text.h"
@@ -42,7 +44,10 @@ static bool look_up(struct parser *parser, const char *name, struct variable *re
             return parser_fail(parser, "both %s and %s are set; keep one of them", name, file_variable);
         }
         ret->source = VARIABLE_FROM_FILE;
-        if (!text_file_read_value(parser, path, &ret->value)) {
+        /* Errors name the variable and not the path, because the secret itself may have been put there. */
+        char resolved[CONFIG_PATH_SIZE];
+        if (!path_resolve(parser, file_variable, view_of_string(path), resolved, sizeof(resolved)) ||
+            !text_file_read_value(parser, resolved, file_variable, &ret->value)) {
             return false;
         }
     }
@@ -125,14 +130,69 @@ bool environment_expand(struct parser *parser, struct view *word) {
     return is_valid;
 }
 
-/* A generated password can contain anything, so it is expanded only if all of it is a reference. */
+static bool refers_to_set_variable(struct view text) {
+    for (; text.size > 0; text = view_from(text, 1)) {
+        if (reference_size(text) == 0) {
+            continue;
+        }
+        char name[VARIABLE_NAME_SIZE + sizeof(FILE_SUFFIX)];
+        const struct view inside = view_truncated(view_from(text, 2), VARIABLE_NAME_SIZE - 1);
+        (void)snprintf(name, VARIABLE_NAME_SIZE, "%.*s", (int)name_size(inside), (const char *)inside.data);
+        const bool is_set = getenv(name) != NULL;
+        memcpy(name + strlen(name), FILE_SUFFIX, sizeof(FILE_SUFFIX));
+        if (is_set || getenv(name) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A generated password can contain anything, so it is expanded only if all of it is a reference. If a part of it names
+ * a variable that is set, that is no accident, and the literal text would be a password that is not secret. */
 bool environment_expand_password(struct parser *parser, struct view *word, size_t prefix_size) {
     struct view password = view_from(*word, prefix_size);
     password = view_starts_with(password, VIEW("$$")) ? view_from(password, 1) : password;
-    bool is_reference = reference_size(password) > 0 && password.data[password.size - 1] == '}';
-    return !is_reference || environment_expand(parser, word) ||
+    if (reference_size(password) == 0 || password.data[password.size - 1] != '}') {
+        return parser->is_literal || !refers_to_set_variable(password) ||
+               parser_fail(parser, "a part of the password has the form ${NAME}, which is expanded only as a whole "
+                                   "password; put all of the password in one variable");
+    }
+    return environment_expand(parser, word) ||
            parser_fail(parser, "the password has the form ${NAME}, but that variable cannot be expanded; set it to one "
                                "line of text, or put another $ in front to keep the password as it is");
+}
+
+static void append_escaped(struct buffer *to, struct view text) {
+    for (; text.size > 0; text = view_from(text, 1)) {
+        if (reference_size(text) > 0) {
+            buffer_append_byte(to, '$');
+        }
+        buffer_append_byte(to, text.data[0]);
+    }
+}
+
+bool config_append_value(struct buffer *line, struct view value) {
+    struct buffer escaped = {0};
+    append_escaped(&escaped, value);
+    const bool is_written = word_append(line, buffer_view(&escaped));
+    buffer_release(&escaped);
+    return is_written;
+}
+
+bool config_can_hold(const char *value) {
+    struct buffer line = {0};
+    const bool can_hold = config_append_value(&line, view_of_string(value));
+    buffer_release(&line);
+    return can_hold;
+}
+
+void config_append_path(struct buffer *text, const char *setting, const char *folder, const char *name) {
+    struct buffer path = {0};
+    buffer_printf(&path, "%s%s%s", folder, name[0] != '\0' ? "/" : "", name);
+    buffer_printf(text, "%s ", setting);
+    (void)config_append_value(text, buffer_view(&path));
+    buffer_append_byte(text, '\n');
+    buffer_release(&path);
 }
 
 /* ---- GRAMME_SETTING ---- */
@@ -142,7 +202,7 @@ static bool read_entries(struct parser *parser, const char *setting, struct view
     bool is_seed = strcmp(setting, "seed") == 0;
     struct view line;
     while (line_take(&entries, &line)) {
-        while (word_strip(line).size > 0) {
+        while (view_trimmed(line).size > 0) {
             size_t size = is_seed ? view_find(line, ',') : line.size;
             if (!parser_read_line(parser, parser_join(parser, view_of_string(setting), view_slice(line, 0, size)))) {
                 return false;
@@ -176,7 +236,7 @@ static bool read_setting(struct parser *parser, size_t index) {
                parser_fail(parser, "the password is empty; set one, or remove the variable");
     }
     /* Start scripts often keep an account's name in GRAMME_USER, which must not replace the users of the file. */
-    const struct view entry = word_strip(variable.value);
+    const struct view entry = view_trimmed(variable.value);
     if (strcmp(setting, "user") == 0 && view_find(entry, ' ') == entry.size && view_find(entry, '\t') == entry.size) {
         return true;
     }
@@ -188,8 +248,11 @@ static bool read_setting(struct parser *parser, size_t index) {
     if (ascii_has_control(variable.value)) {
         return parser_fail(parser, "the value has several lines, or a control character");
     }
-    return is_password ? parse_password(parser, variable.value)
-                       : settings_read_value(parser, setting, word_strip(variable.value));
+    if (is_password) {
+        return parse_password(parser, variable.value);
+    }
+    const char *problem = word_of_value(variable.value, &variable.value);
+    return problem != NULL ? parser_fail(parser, "%s", problem) : settings_read_value(parser, setting, variable.value);
 }
 
 bool environment_read_settings(struct parser *parser) {
@@ -214,29 +277,55 @@ bool config_setting_is_in_environment(const struct config *config, const char *s
     return settings_name_at(index) != NULL && config->from_environment[index];
 }
 
-bool config_lines_of_variable(const char *setting, struct buffer *lines, struct config_error *ret_error) {
-    char name[VARIABLE_NAME_SIZE];
-    char reference[VARIABLE_NAME_SIZE + 3];
-    struct variable variable;
+/* The text of a file is not expanded, so its references are escaped. A part of a password has no such escape. */
+static bool append_entries(const char *setting, struct variable variable, struct buffer *lines) {
+    struct buffer escaped = {0};
     struct view line;
+    append_escaped(&escaped, variable.value);
+    const bool is_changed = variable.source == VARIABLE_FROM_FILE && buffer_size(&escaped) > variable.value.size;
+    for (struct view rest = is_changed ? buffer_view(&escaped) : variable.value; line_take(&rest, &line);) {
+        if (view_trimmed(line).size > 0) {
+            buffer_printf(lines, "%s %.*s\n", setting, (int)line.size, (const char *)line.data);
+        }
+    }
+    buffer_release(&escaped);
+    return !is_changed || strcmp(setting, "user") != 0;
+}
+
+static bool append_variable(const char *setting, const char *name, struct variable variable, struct buffer *lines) {
+    if (strcmp(setting, "requirepass") == 0 || strstr(setting, "secret") != NULL) {
+        buffer_printf(lines, "%s ${%s}\n", setting, name);
+        return true;
+    }
+    if (settings_is_repeatable(settings_index_of(view_of_string(setting)))) {
+        return append_entries(setting, variable, lines);
+    }
+    struct view value;
+    buffer_printf(lines, "%s ", setting);
+    const bool is_written =
+        word_of_value(variable.value, &value) == NULL &&
+        (variable.source == VARIABLE_FROM_FILE ? config_append_value(lines, value) : word_append(lines, value));
+    buffer_append_byte(lines, '\n');
+    return is_written;
+}
+
+bool config_lines_of_variable(const struct config *config, const char *setting, struct buffer *lines,
+                              struct config_error *ret_error) {
+    char name[VARIABLE_NAME_SIZE];
+    struct variable variable;
     environment_variable_of(setting, name);
     struct parser *parser = heap_take_zeroed(sizeof(*parser));
     parser->file_name = name;
+    parser->base = path_base_of(config->path);
     parser->error = ret_error;
-    bool is_read = look_up(parser, name, &variable);
-    if (strcmp(setting, "requirepass") == 0 || strstr(setting, "secret") != NULL) {
-        (void)snprintf(reference, sizeof(reference), "${%s}", name);
-        variable.value = view_of_string(reference);
-    }
-    while (is_read && line_take(&variable.value, &line)) {
-        if (word_strip(line).size > 0) {
-            buffer_append_view(lines, parser_join(parser, view_of_string(setting), line));
-            buffer_append_byte(lines, '\n');
-        }
-    }
+    const bool is_written =
+        look_up(parser, name, &variable) &&
+        (append_variable(setting, name, variable, lines) ||
+         parser_fail(parser, "a file cannot hold this value, because of its quotes or ${NAME}; move it to the "
+                             "member's file, and write ${NAME} for the part that stays in a variable"));
     arena_release(&parser->arena);
     heap_give(parser);
-    return is_read;
+    return is_written;
 }
 
 /* ---- the whole environment ---- */

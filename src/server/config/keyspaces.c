@@ -1,8 +1,8 @@
 #include "base/ensure.h"
+#include "ring/keyspace_name.h"
 #include "server/config/parser.h"
 #include "server/config/settings.h"
 #include "server/config/values.h"
-#include "server/config_text.h"
 
 const char *const keyspace_option_names[] = {"read-quorum",
                                              "write-quorum",
@@ -26,14 +26,6 @@ static int option_of(struct view name) {
         option++;
     }
     return option;
-}
-
-bool fits_keyspace(const struct words *words) {
-    bool fits = words->count >= 2 && words->count % 2 == 0;
-    for (size_t i = 2; fits && i < words->count; i += 2) {
-        fits = keyspace_option_names[option_of(words->word[i].text)] != NULL;
-    }
-    return fits;
 }
 
 bool parse_region_option(struct parser *parser, struct keyspace_line *keyspace, size_t option, struct view value) {
@@ -82,19 +74,55 @@ static bool parse_keyspace_option(struct parser *parser, struct keyspace_line *k
                    ? parser_fail(parser, "'%.*s' is set twice", SHOWN(name))
                    : parse_region_option(parser, keyspace, region_option, value);
     }
-    const char *meant = suggest(name, keyspace_option_names);
-    return parser_fail(parser, "unknown keyspace option '%.*s'%s%s%s", SHOWN(name),
-                       meant == NULL ? "" : "; did you mean '", meant == NULL ? "" : meant, meant == NULL ? "" : "'?");
+    return parser_fail_unknown(parser, "keyspace option", name, keyspace_option_names);
+}
+
+static bool fail_shape(struct parser *parser) {
+    return parser_fail(parser, "expected 'keyspace PREFIX [read-quorum n] [write-quorum n] [primary-read-quorum n] "
+                               "[primary-write-quorum n] [conflict c] [durability d] [maxmemory size] "
+                               "[maxmemory-policy p] [consistency c]'");
+}
+
+/* Like a setting, an option may have `=` before its value, and a space before its unit. */
+static bool parse_keyspace_options(struct parser *parser, struct keyspace_line *keyspace) {
+    const struct word *end = parser->words.word + parser->words.count;
+    for (const struct word *next = parser->words.word + 2; next < end;) {
+        struct view value = (next++)->text;
+        const struct view name = view_take_until(&value, '=');
+        next += value.size == 0 && next < end && view_equal(next->text, VIEW("=")) ? 1 : 0;
+        if (value.size == 0 && next == end) {
+            return fail_shape(parser);
+        }
+        value = value.size > 0 ? value : (next++)->text;
+        next += next < end && value_take_unit(parser, &value, next->text) ? 1 : 0;
+        if (!parse_keyspace_option(parser, keyspace, name, value)) {
+            return false;
+        }
+    }
+    return true;
 }
 
 bool parse_keyspace(struct parser *parser) {
     const struct words *words = &parser->words;
-    if (words->count < 2 || words->count % 2 != 0) {
-        return parser_fail(parser, "expected 'keyspace PREFIX [read-quorum n] [write-quorum n] [primary-read-quorum n] "
-                                   "[primary-write-quorum n] [conflict c] [durability d] [maxmemory size] "
-                                   "[maxmemory-policy p] [consistency c]'");
+    if (words->count < 2) {
+        return fail_shape(parser);
     }
-    struct view prefix = parser_name(parser, "the prefix of a keyspace", &words->word[1]);
+    const struct view prefix = words->word[1].text;
+    if (!parser_check_exact(parser, "the prefix of a keyspace", &words->word[1])) {
+        return false;
+    }
+    if (words->count == 2 && view_find(prefix, ' ') < prefix.size) {
+        return parser_fail(
+            parser,
+            "this keyspace has no options, and its prefix has spaces; put only the prefix in quotes, or add an option");
+    }
+    if (prefix_is_pattern(prefix)) {
+        return parser_fail(parser, PREFIX_IS_NO_PATTERN);
+    }
+    if (view_equal(prefix, VIEW(TABLES_KEYSPACE_NAME))) {
+        return parser_fail(parser,
+                           "the keyspace " TABLES_KEYSPACE_NAME " can only be changed with GRAMME.KEYSPACE SET");
+    }
     if (prefix.size == 0 || prefix.size > KEYSPACE_PREFIX_SIZE) {
         return parser_fail(parser, "the prefix of a keyspace must be 1 to %d bytes long", KEYSPACE_PREFIX_SIZE);
     }
@@ -114,12 +142,7 @@ bool parse_keyspace(struct parser *parser) {
                                        .durability = NOT_SAID,
                                        .policy = NOT_SAID,
                                        .consistency = NOT_SAID};
-    for (size_t i = 2; i < words->count; i += 2) {
-        if (!parse_keyspace_option(parser, keyspace, words->word[i].text, words->word[i + 1].text)) {
-            return false;
-        }
-    }
-    return true;
+    return parse_keyspace_options(parser, keyspace);
 }
 
 static uint8_t quorum_of(const struct parser *parser, const struct keyspace_line *keyspace, size_t which) {

@@ -81,28 +81,6 @@ void parser_keep_member(struct parser *parser, const struct member *member) {
     config->member_count++;
 }
 
-bool fits_member(const struct words *words) {
-    return words->count == 6 && words->word[1].text.size == 2 * sizeof(struct node_id);
-}
-
-bool fits_peer_route(const struct words *words) {
-    return words->count == 3;
-}
-
-bool fits_seed(const struct words *words) {
-    return words->count == 2;
-}
-
-/* One with typographic quotes was never legal, so nothing can have been founded with it. */
-static struct view zone_of(struct parser *parser, const struct word *word) {
-    for (size_t i = 0; i < word->written.size; i++) {
-        if (word->written.data[i] > '~') {
-            return word->text;
-        }
-    }
-    return parser_name(parser, "the zone of a member", word);
-}
-
 bool parse_member(struct parser *parser) {
     const struct word *word = parser->words.word;
     struct member member;
@@ -114,7 +92,8 @@ bool parse_member(struct parser *parser) {
         return parser_fail(parser, "too many members; the limit is %d", LIMIT_MEMBERS);
     }
     if (!parse_hex16(parser, "the id of a member", word[1].text, member.id.bytes) ||
-        !parse_plain(parser, "the zone of a member", zone_of(parser, &word[2]), member.zone, sizeof(member.zone)) ||
+        !parser_check_exact(parser, "the zone of a member", &word[2]) ||
+        !parse_plain(parser, "the zone of a member", word[2].text, member.zone, sizeof(member.zone)) ||
         !parse_number(parser, "the weight of a member", word[3].text, 1, MEMBER_WEIGHT_MAX, &member.weight) ||
         !parse_address(parser, "the client address", word[4].text, member.client_address) ||
         !parse_address(parser, "the peer address", word[5].text, member.peer_address)) {
@@ -171,7 +150,7 @@ const char *config_route_to(const struct config *config, const char *address) {
 bool parse_peer_route(struct parser *parser) {
     struct config *config = &parser->config;
     struct config_route route;
-    if (!fits_peer_route(&parser->words)) {
+    if (parser->words.count != 3) {
         return parser_fail(parser, "expected 'peer-route PEER-ADDRESS VIA', each as HOST:PORT");
     }
     if (config->route_count == LIMIT_MEMBERS) {
@@ -193,7 +172,7 @@ bool parse_peer_route(struct parser *parser) {
 bool parse_seed(struct parser *parser) {
     struct config *config = &parser->config;
     char seed[MEMBER_ADDRESS_SIZE];
-    if (!fits_seed(&parser->words)) {
+    if (parser->words.count != 2) {
         return parser_fail(parser, "expected 'seed HOST:PORT', with the client address of a member");
     }
     if (config->seed_count == LIMIT_MEMBERS) {

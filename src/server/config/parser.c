@@ -1,9 +1,8 @@
 #include "server/config/parser.h"
 
-#include "base/utf8.h"
 #include "server/config/environment.h"
 #include "server/config/settings.h"
-#include "server/folder.h"
+#include "server/config_text.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -30,45 +29,13 @@ bool parser_fail(struct parser *parser, const char *format, ...) {
     return false;
 }
 
-static bool fail_split(struct parser *parser, enum words_status status) {
-    switch (status) {
-    case WORDS_TOO_MANY:
-        return parser_fail(parser, "the line has more than %d words", CONFIG_WORDS_MOST);
-    case WORDS_OPEN_QUOTE:
-        return parser_fail(parser, "a value that starts with a double quote must end with one");
-    default:
-        return parser_fail(parser, "the line contains a control character");
-    }
-}
-
-/* Folders and prefixes may have any bytes: their readers look closer. */
-static bool check_encoding(struct parser *parser) {
-    const struct word *word = parser->words.word;
-    bool is_free = word_is(word[0].text, "data") || word_is(word[0].text, "keyspace");
-    for (size_t i = 0; i < parser->words.count; i++) {
-        if (!utf8_is_valid(word[i].written) && !(is_free && i == 1)) {
-            return parser_fail(parser, "this line is not valid UTF-8; save the file as UTF-8");
-        }
-    }
-    return true;
-}
-
 bool parser_read_line(struct parser *parser, struct view line) {
-    struct words loose;
-    if (is_line_of_users(line)) {
-        return parse_line_of_users(parser, line);
+    if (environment_replaces(parser, line_name(line))) {
+        return true;
     }
-    enum words_status status = words_split(line, WORDS_PLAIN, &parser->words);
-    int fit = status == WORDS_OK ? settings_fit(&parser->words) : -1;
-    if (fit < SETTINGS_FIT_BEST && words_split(line, WORDS_LOOSE, &loose) == WORDS_OK && settings_fit(&loose) > fit) {
-        parser->words = loose;
-        status = WORDS_OK;
-    }
-    if (status != WORDS_OK) {
-        return fail_split(parser, status);
-    }
-    return parser->words.count == 0 || environment_replaces(parser, parser->words.word[0].text) ||
-           (check_encoding(parser) && settings_read_line(parser));
+    const char *problem = words_split(line, &parser->arena, &parser->words);
+    return problem != NULL ? parser_fail(parser, "%s", problem)
+                           : parser->words.count == 0 || settings_read_line(parser);
 }
 
 struct view parser_join(struct parser *parser, struct view first, struct view second) {
@@ -79,29 +46,29 @@ struct view parser_join(struct parser *parser, struct view first, struct view se
     return view_of(text, first.size + 1 + second.size);
 }
 
-struct view parser_name(struct parser *parser, const char *what, const struct word *word) {
-    bool is_doubtful = !word->is_quoted && (!view_equal(word->text, word->written) ||
-                                            word_begins_with_quote(word->written) || !utf8_is_valid(word->written));
-    if (is_doubtful && parser->doubt.line == 0) {
-        parser->doubt = (struct doubt){parser->line, what, *word};
+bool parser_check_exact(struct parser *parser, const char *what, const struct word *word) {
+    if (word->quote == '\'') {
+        return parser_fail(parser,
+                           "%s is in single quotes, which earlier releases took as part of it; write \"...\" to leave "
+                           "them out, or \"'...'\" to keep them",
+                           what);
     }
-    return word->written;
+    return word->quote != 0 || !view_starts_with(word->written, VIEW("=")) ||
+           parser_fail(parser, "%s starts with '='; put a space after the '=', or the value in double quotes", what);
 }
 
-bool parser_settle_doubt(struct parser *parser) {
-    const struct doubt *doubt = &parser->doubt;
-    if (doubt->line == 0 || folder_has_entries(parser->config.data)) {
-        return true;
+bool parser_fail_unknown(struct parser *parser, const char *what, struct view word, const char *const *names) {
+    const char *meant = suggest(word, names);
+    if (meant == NULL) {
+        return parser_fail(parser, "unknown %s; 'gramme settings' lists them", what);
     }
-    parser->line = doubt->line;
-    if (!utf8_is_valid(doubt->word.written)) {
-        return parser_fail(parser,
-                           "%s is not valid UTF-8; save the file as UTF-8, or put the value in double quotes if these "
-                           "bytes are intended",
-                           doubt->what);
+    /* A value may have been typed without the space in front of it. */
+    if (parser->words.count == 1) {
+        return parser_fail(parser, "unknown %s; did you mean '%s' and a value?", what, meant);
     }
-    return parser_fail(parser,
-                       "%s is surrounded by quotes or special spaces that would become part of it; write \"%.*s\" to "
-                       "leave them out, or \"%.*s\" to keep them",
-                       doubt->what, SHOWN(doubt->word.text), SHOWN(doubt->word.written));
+    return parser_fail(parser, "unknown %s '%.*s'; did you mean '%s'?", what, SHOWN(word), meant);
+}
+
+struct view parser_shown(struct view value) {
+    return view_find(value, '@') < value.size ? VIEW("...@...") : view_truncated(value, 80);
 }

@@ -31,17 +31,10 @@ struct keyspace_line {
     unsigned region_options; /* a bit for each one that the line sets */
 };
 
-/* The first name that the cluster agrees on and that looks as if something had got into it: a quote, a special blank.
- */
-struct doubt {
-    size_t line; /* 0: none */
-    const char *what;
-    struct word word;
-};
-
 struct parser {
     const char *file_name;
-    size_t line; /* 0: what is wrong is in no line */
+    struct view base; /* of relative paths (paths.h) */
+    size_t line;      /* 0: what is wrong is in no line */
     struct words words;
     const struct ring_options *shape; /* of the cluster, where it is known */
     struct config config;
@@ -51,7 +44,6 @@ struct parser {
     struct keyspace_line keyspaces[LIMIT_KEYSPACES];
     size_t keyspace_count;
     size_t *member_lines;
-    struct doubt doubt;
     struct arena arena; /* for values that are not part of the file's text */
     size_t expanded_bytes;
     bool is_literal; /* the current value is a secret file's or a derived one, so `${` means nothing in it */
@@ -66,22 +58,20 @@ bool parser_read_line(struct parser *parser, struct view line);
 /* Joins two texts with a space. The result lasts as long as the parser. */
 struct view parser_join(struct parser *parser, struct view first, struct view second);
 
-/* A zone or a prefix, of which all nodes have the same. It is taken as it is written. What seems to be no part of it is
- * held against a new node: one that has data was founded, or joined, with that name (parser_settle_doubt()). */
-struct view parser_name(struct parser *parser, const char *what, const struct word *word);
-bool parser_settle_doubt(struct parser *parser);
+/* For a password, a user's name, a zone or a prefix, where earlier releases kept single quotes and a leading `=`.
+ * Refuses both, because the writer may or may not mean them. */
+bool parser_check_exact(struct parser *parser, const char *what, const struct word *word);
 
-/* A word in a message, for %.*s: not more of it than a line can bear. */
-#define SHOWN(word) (int)((word).size < 80 ? (word).size : 80), (const char *)(word).data
+/* Fails with "unknown WHAT". A line or a word that is unknown may be a misplaced secret, so the message repeats it only
+ * if it is a misspelling of one of `names`, which end with NULL. */
+bool parser_fail_unknown(struct parser *parser, const char *what, struct view word, const char *const *names);
 
-/* --- Lines of several words (keyspaces.c, members.c) -------------------------------------------------------------- */
+/* What a message may repeat of a value: its start, and nothing of a URL's login. */
+struct view parser_shown(struct view value);
+/* For %.*s. */
+#define SHOWN(word) (int)parser_shown(word).size, (const char *)parser_shown(word).data
 
-/* Whether the words have the shape of such a line. */
-bool fits_keyspace(const struct words *words);
-bool fits_member(const struct words *words);
-bool fits_region(const struct words *words);
-bool fits_seed(const struct words *words);
-bool fits_peer_route(const struct words *words);
+/* --- Lines of several words (keyspaces.c, members.c, users.c) ----------------------------------------------------- */
 
 bool parse_keyspace(struct parser *parser);
 bool parse_region_option(struct parser *parser, struct keyspace_line *keyspace, size_t option, struct view value);
@@ -91,9 +81,8 @@ bool parse_seed(struct parser *parser);
 bool parse_peer_route(struct parser *parser);
 void parser_keep_member(struct parser *parser, const struct member *member);
 
-/* Lines of users are split in their own way (users.c). */
-bool is_line_of_users(struct view line);
-bool parse_line_of_users(struct parser *parser, struct view line);
+bool parse_user(struct parser *parser);
+bool parse_requirepass(struct parser *parser);
 bool parse_password(struct parser *parser, struct view password);
 
 /* When all lines are read: what one says with others. They must be called in this order. */

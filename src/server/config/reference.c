@@ -128,9 +128,9 @@ static const struct description consistency[] = {
      .text = "Whether a node forwards commands to the nearest other region when it cannot reach a quorum in its own. "
              "That region may lack the latest writes, so a keyspace with a primary quorum never fails over."},
     {"keyspace", .syntax = "keyspace PREFIX [OPTION VALUE ...]",
-     .text =
-         "Gives the keys that start with `PREFIX` their own options, for example `keyspace cache: write-quorum 1 "
-         "durability none`. Repeat the line for more keyspaces. If several prefixes match a key, the longest wins."},
+     .text = "Gives the keys that start with `PREFIX` their own options, for example `keyspace cache: write-quorum 1 "
+             "durability none`. Repeat the line for more keyspaces. If several prefixes match a key, the longest wins. "
+             "A prefix is not a pattern, so one with `*` is refused."},
     {0},
 };
 
@@ -431,35 +431,43 @@ static void append_environment(struct buffer *page) {
         "for a Service, such as `GRAMME_HTTP_PORT=tcp://10.96.0.6:8001`, is ignored.\n"
         "A value can refer to any variable as `${NAME}` or `${NAME:-default}`, as in `user shop on >${SHOP_PASSWORD}`. "
         "The result stays one word, whatever it contains. A variable that is unset or empty and has no default is "
-        "an error. Write `$${NAME}` to keep the text. A path that exists as written is not expanded, and "
-        "neither is a reference that is only a part of a password.\n"
+        "an error. Write `$${NAME}` to keep the text. A password is expanded only if all of it is a reference. One "
+        "that "
+        "merely contains `${NAME}` is taken as it is, and is refused if that variable is set.\n"
         "In both uses, `NAME_FILE` can take the place of `NAME`. It names a file whose text is the value, without "
         "the final line break.");
 }
 
 static void append_syntax(struct buffer *page) {
     buffer_append_string(page, "\n## File syntax\n");
+    buffer_append_string(page, "\n```conf\n"
+                               "memory-limit = 512 MB    # a comment\n"
+                               "data: \"my data\"          # in the folder of this file\n"
+                               "user shop on \">it's a secret\" ~cart:* +@all\n"
+                               "```\n");
     text_append_paragraphs(
         page,
-        "The file may be in UTF-8, with or without a byte order mark, or in UTF-16, and may use any line "
-        "endings. Names and keywords are case-insensitive. `name value`, `name = value` and `name: value` mean "
-        "the same. A word that starts with `#` begins a comment. In `user` and `requirepass` lines the `#` must "
-        "stand alone to do so, because a password hash also starts with it.\n"
+        "Save the file as UTF-8, or as UTF-16 with a byte order mark, with any line endings. Names and keywords are "
+        "case-insensitive. `name value`, `name = value` and `name: value` mean the same, and a word too many is an "
+        "error. A word that starts with `#` begins a comment. In `user` and `requirepass` lines the `#` must stand "
+        "alone to do so, because a password hash also starts with it.\n"
         "Sizes are in bytes, or have a unit: `k`, `m`, `g` or `t`, optionally followed by `b`, `i` or `ib`, as in "
         "`1.5G`, `512Mi` or `512 MB`. All units are powers of 1024. Times are in the setting's own unit, or have a "
-        "unit: "
-        "`us`, `ms`, `s`, `min`, `h` or `d`, as in `deadline-ms 2s` or `scrub-period-s 1d`.\n"
-        "Put a value that contains spaces in plain double quotes. Only `${NAME}` is special between them. "
-        "Single and typographic quotes also work, with two exceptions, because quotes can be part of a name:");
+        "unit: `us`, `ms`, `s`, `min`, `h` or `d`, as in `deadline-ms 2s` or `scrub-period-s 1d`.\n"
+        "A relative path counts from the folder of the file, also in a variable such as `GRAMME_DATA` or `NAME_FILE`. "
+        "If the working directory has another node's data or another file under that path, the path is ambiguous and "
+        "is refused. Without a file, paths count from the working directory.\n"
+        "Words are separated and quoted as in Redis. Put a value in double quotes if it contains spaces or single "
+        "quotes. Only `${NAME}` is special between quotes. These forms are refused, because they have two readings:");
     buffer_append_string(
-        page,
-        "\n"
-        "- If a path exists exactly as written, quotes included, the node uses it. So a node whose data is in a "
-        "folder named\n"
-        "  `'/srv/x'`, with the quotes, keeps that folder, while a new node with `data '/srv/x'` uses `/srv/x`.\n"
-        "- Zones and keyspace prefixes must match on all nodes. A new node refuses one in single quotes, because it "
-        "cannot know\n"
-        "  whether the quotes belong to the name. Use double quotes.\n");
+        page, "\n| refused | write |\n|---|---|\n"
+              "| a password, a user's name, a zone or a prefix in single quotes | `\"secret\"`, or `\"'secret'\"` to "
+              "keep them |\n"
+              "| a quote inside a word, as in `it's` or `>\"my secret\"` | `\"it's\"` or `\">my secret\"` |\n"
+              "| a backslash between double quotes, or `\\'` between single ones | the value without quotes: `a\\b` |\n"
+              "| typographic quotes and no-break spaces | plain ones, or the value in double quotes to keep them |\n");
+    text_append_paragraphs(page, "If no quotes can hold a value, such as a password with a `\"`, put it in a "
+                                 "[variable](#environment-variables) and write `${NAME}`.");
     buffer_append_string(page, "\n| limit | maximum |\n|---|---|\n");
     buffer_printf(page, "| size of the file | %d bytes |\n", CONFIG_FILE_BYTES_MOST);
     buffer_printf(page, "| `member` lines | %d |\n| `seed` lines | %d |\n", LIMIT_MEMBERS, LIMIT_MEMBERS);

@@ -2,10 +2,6 @@
 #include "server/config/settings.h"
 #include "server/config/values.h"
 
-bool fits_region(const struct words *words) {
-    return words->count == 3;
-}
-
 static const struct config_region *find_region(const struct config *config, const char *zone) {
     for (size_t i = 0; i < config->region_count; i++) {
         if (view_equal(view_of_string(config->regions[i].name), view_of(zone, strcspn(zone, "/")))) {
@@ -19,7 +15,7 @@ bool parse_region(struct parser *parser) {
     struct config *config = &parser->config;
     const struct word *word = parser->words.word;
     struct config_region region = {0};
-    if (!fits_region(&parser->words)) {
+    if (parser->words.count != 3) {
         return parser_fail(parser, "expected 'region NAME REPLICAS', for example: region east 3");
     }
     if (config->region_count == LIMIT_REGIONS) {

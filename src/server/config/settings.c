@@ -5,14 +5,12 @@
 #include "front/backup_records.h"
 #include "front/sentinel.h"
 #include "server/config/environment.h"
+#include "server/config/paths.h"
 #include "server/config/quantities.h"
 #include "server/config/values.h"
-#include "server/config_text.h"
-#include "server/folder.h"
 #include "wire/key_event.h"
 
 #include <stdio.h>
-#include <sys/stat.h>
 
 static const char *const storage_names[] = {"rocksdb", "memory", NULL};
 const char *const log_level_names[] = {"debug", "info", "warning", "error", NULL};
@@ -37,7 +35,6 @@ struct setting {
     /* The word into its place. NULL: the line has several words, and there may be several such lines. */
     bool (*read)(struct parser *parser, const struct setting *setting, struct view word);
     bool (*read_line)(struct parser *parser);
-    bool (*fits_line)(const struct words *words);
     /* NULL: a secret. */
     void (*show)(const struct setting *setting, const void *value, char text[CONFIG_PATH_SIZE]);
     struct place place;
@@ -48,8 +45,9 @@ struct setting {
     uint64_t unit_us;  /* of a time (quantities.h) */
     const char *const *choices;
     bool is_required;
-    bool is_live;     /* shards may be told another value (CONFIG SET), so they show it */
-    const char *hint; /* what the line would change for a configuration that doesn't have it: config_hints() */
+    bool has_passwords; /* read_line() expands the variables, and takes any bytes */
+    bool is_live;       /* shards may be told another value (CONFIG SET), so they show it */
+    const char *hint;   /* what the line would change for a configuration that doesn't have it: config_hints() */
 };
 
 /* --- Kinds ------------------------------------------------------------------------------------------------------- */
@@ -173,7 +171,6 @@ static bool read_hex16(struct parser *parser, const struct setting *setting, str
     return parse_hex16(parser, setting->name, word, (uint8_t *)parser + setting->place.at);
 }
 
-/* A secret with a typing error is still almost the secret, so the message leaves it out. */
 static bool read_secret(struct parser *parser, const struct setting *setting, struct view word) {
     return read_hex16(parser, setting, word) ||
            parser_fail(parser,
@@ -188,35 +185,8 @@ static void show_hex16(const struct setting *setting, const void *value, char te
     node_id_to_text(id, text);
 }
 
-/* A folder may have any name, so one that is there is what is meant, to the letter. One that is to be made is not named
- * after quotes, or after what only a shell understands. */
 static bool read_path(struct parser *parser, const struct setting *setting, struct view word) {
-    char *path = (char *)parser + setting->place.at;
-    struct stat about;
-    struct view written = parser->words.word[1].written;
-    if (!parse_text(parser, setting->name, written, path, setting->place.size)) {
-        return false;
-    }
-    if (stat(path, &about) == 0) {
-        return true;
-    }
-    if (!utf8_is_valid(word)) {
-        return parser_fail(parser,
-                           "%s is not valid UTF-8; save the file as UTF-8, or create the folder first if its name "
-                           "really has these bytes",
-                           setting->name);
-    }
-    if (!parser->words.word[1].is_quoted && word_begins_with_quote(word)) {
-        return parser_fail(parser, "a value that starts with a quote must end with one");
-    }
-    if (path_is_remote(word)) {
-        return parser_fail(parser, "%s must be a path on this machine, not a URL", setting->name);
-    }
-    if (word.size > 0 && (word.data[0] == '~' || word.data[0] == '$')) {
-        return parser_fail(parser, "%s begins with '%c', which only a shell expands; write the full path, not '%.*s'",
-                           setting->name, word.data[0], SHOWN(word));
-    }
-    return parse_text(parser, setting->name, word, (char *)parser + setting->place.at, setting->place.size);
+    return path_read_setting(parser, setting->name, word, (char *)parser + setting->place.at, setting->place.size);
 }
 
 static bool read_address(struct parser *parser, const struct setting *setting, struct view word) {
@@ -307,11 +277,6 @@ static void show_text(const struct setting *setting, const void *value, char tex
 #define QUORUM(which, field) NUMBER(defaults.quorums[which], 1, LIMIT_REPLICAS, 0), AS_BECAME(field)
 
 /* In the order in which they are shown. */
-/* Those lines were read before they came here (parser_read_line()). */
-static bool parse_no_line(struct parser *parser) {
-    return parser_fail(parser, "cannot parse this line");
-}
-
 static const struct setting settings[] = {
     {"cluster-id", ID(config.secrets.cluster), .is_required = true},
     {"cluster-secret", SECRET(config.secrets.current), .is_required = true},
@@ -337,19 +302,19 @@ static const struct setting settings[] = {
      AS_BECAME(regions.home)},
     {"home-unreachable", CHOICE(defaults.regions.outage, home_outage_names, 0), AS_BECAME(regions.outage)},
     {"region-failover", CHOICE(defaults.regions.failover, failover_names, 0), AS_BECAME(regions.failover)},
-    {"keyspace", .read_line = parse_keyspace, .fits_line = fits_keyspace},
-    {"requirepass", .read_line = parse_no_line},
-    {"user", .read_line = parse_no_line},
-    {"region", .read_line = parse_region, .fits_line = fits_region},
-    {"member", .read_line = parse_member, .fits_line = fits_member},
-    {"seed", .read_line = parse_seed, .fits_line = fits_seed},
+    {"keyspace", .read_line = parse_keyspace},
+    {"requirepass", .read_line = parse_requirepass, .has_passwords = true},
+    {"user", .read_line = parse_user, .has_passwords = true},
+    {"region", .read_line = parse_region},
+    {"member", .read_line = parse_member},
+    {"seed", .read_line = parse_seed},
     {"discovery", TEXT(config.discovery.address)},
     {"founders", NUMBER(config.discovery.founders, 1, 255, 3)},
     {"node-name", TEXT(config.discovery.node_name)},
     {"auto-join", CHOICE(config.auto_join, switch_names, 0)},
     {"listen-clients", .read = read_address, .show = show_text, .place = {PLACE(config.listen_clients)}},
     {"listen-peers", .read = read_address, .show = show_text, .place = {PLACE(config.listen_peers)}},
-    {"peer-route", .read_line = parse_peer_route, .fits_line = fits_peer_route},
+    {"peer-route", .read_line = parse_peer_route},
     {"http-port", NUMBER(config.http_port, 0, UINT16_MAX, 0)},
     {"listen-http", .read = read_address, .show = show_text, .place = {PLACE(config.listen_http)}},
     {"dynamodb-port", NUMBER(config.dynamodb_port, 0, UINT16_MAX, 0)},
@@ -434,68 +399,38 @@ static bool fail_unknown(struct parser *parser, struct view name) {
     for (size_t i = 0; i < SETTING_COUNT; i++) {
         names[i] = settings[i].name;
     }
-    const char *meant = suggest(name, names);
-    if (meant != NULL) {
-        return parser_fail(parser, "unknown setting '%.*s'; did you mean '%s'?", SHOWN(name), meant);
-    }
-    return parser_fail(parser, "unknown setting '%.*s'", SHOWN(name));
+    return parser_fail_unknown(parser, "setting", name, names);
 }
 
-/* A size and a time may have a blank before the unit. */
-static bool has_one_value(const struct setting *setting, const struct words *words) {
-    bool takes_unit = setting->read == read_size || setting->unit_us != 0;
-    if (words->count != 3 || !takes_unit) {
-        return words->count == 2;
-    }
-    return !view_equal(words->word[1].text, VIEW("=")) && !view_equal(words->word[1].text, VIEW(":"));
-}
-
-int settings_fit(const struct words *words) {
-    size_t at = words->count == 0 ? SETTING_COUNT : settings_index_of(words->word[0].text);
-    if (at == SETTING_COUNT) {
-        return words->count == 0 ? SETTINGS_FIT_BEST : 0;
-    }
-    const struct setting *setting = &settings[at];
-    bool fits = setting->fits_line != NULL ? setting->fits_line(words) : has_one_value(setting, words);
-    return fits ? SETTINGS_FIT_BEST : 1;
-}
-
-/* From the second word to the end of the last one, without what people put before it. */
-static struct view value_of(struct parser *parser) {
+/* Takes `name =value` for `name = value`, and `512 MB` for one value. */
+static bool read_one_value(struct parser *parser, const struct setting *setting) {
     const struct words *words = &parser->words;
-    const struct word *first = &words->word[1];
-    struct view value = first->text;
-    if (!first->is_quoted && value.size > 1 && (value.data[0] == '=' || value.data[0] == ':')) {
-        value = word_strip(view_slice(value, 1, value.size - 1));
+    struct view value = words->count > 1 ? words->word[1].text : VIEW("");
+    if (value.size > 1 && words->word[1].quote != '"' && (value.data[0] == '=' || value.data[0] == ':')) {
+        if (words->word[1].quote != 0) {
+            return parser_fail(parser, "a value that starts with = or : needs double quotes");
+        }
+        value = view_from(value, 1);
     }
-    if (words->count > 2) {
-        return value.size == 0 ? words->word[2].text : parser_join(parser, value, words->word[2].text);
+    const bool takes_unit = setting->read == read_size || setting->unit_us != 0;
+    const bool has_unit = takes_unit && words->count == 3 && value_take_unit(parser, &value, words->word[2].text);
+    if (words->count != 2 && !has_unit) {
+        return parser_fail(parser, "'%s' takes one value, not %zu (%s)", setting->name, words->count - 1,
+                           takes_unit ? "a number, and a unit from 'gramme settings'"
+                                      : "put a value that contains spaces in double quotes");
     }
-    return value;
-}
-
-/* A folder with `${NAME}` in its name may hold a node's data, so a path that exists is not expanded. */
-static bool is_existing_path(const struct setting *setting, struct view written) {
-    char path[CONFIG_PATH_SIZE];
-    struct stat about;
-    (void)snprintf(path, sizeof(path), "%.*s", (int)written.size, (const char *)written.data);
-    return setting->read == read_path && stat(path, &about) == 0;
+    return setting->read(parser, setting, value);
 }
 
 static bool expand_values(struct parser *parser, const struct setting *setting) {
-    for (size_t i = 1; i < parser->words.count; i++) {
+    for (size_t i = 1; i < parser->words.count && !setting->has_passwords; i++) {
         struct word *word = &parser->words.word[i];
-        struct view text = word->text;
-        if (view_find(text, '$') == text.size || is_existing_path(setting, word->written) ||
-            is_existing_path(setting, text)) {
-            continue;
+        if (!utf8_is_valid(word->written) && word->quote != '"' && setting->read != read_path) {
+            return parser_fail(parser, "this line is not valid UTF-8; save the file as UTF-8, or put the value in "
+                                       "double quotes if these bytes are intended");
         }
-        if (!environment_expand(parser, &text)) {
+        if (!environment_expand(parser, &word->text)) {
             return false;
-        }
-        if (!view_equal(text, word->text)) {
-            word->text = text;
-            word->written = text;
         }
     }
     return true;
@@ -520,16 +455,13 @@ bool settings_read_line(struct parser *parser) {
         return parser_fail(parser, "'%s' is set twice, first in line %zu", setting->name, parser->set_in[at]);
     }
     parser->set_in[at] = parser->line;
-    if (!has_one_value(setting, words)) {
-        return parser_fail(parser, "'%s' takes one value, not %zu (put a value that contains spaces in double quotes)",
-                           setting->name, words->count - 1);
-    }
-    return setting->read(parser, setting, value_of(parser));
+    return read_one_value(parser, setting);
 }
 
 bool settings_read_value(struct parser *parser, const char *name, struct view value) {
-    struct view setting = view_of_string(name);
-    parser->words = (struct words){.word = {{setting, setting, false}, {value, value, true}}, .count = 2};
+    parser->words = (struct words){ARENA_ARRAY(&parser->arena, struct word, 2), 2};
+    parser->words.word[0] = (struct word){view_of_string(name), view_of_string(name), 0};
+    parser->words.word[1] = (struct word){value, value, '"'};
     return settings_read_line(parser);
 }
 

@@ -7,9 +7,6 @@
 
 /* Before the first line: what holds for settings that aren't said. */
 void settings_init(struct parser *parser);
-/* How well the words are a setting: 0 not at all, 1 by its name, SETTINGS_FIT_BEST by their number too. */
-enum { SETTINGS_FIT_BEST = 2 };
-int settings_fit(const struct words *words);
 /* The line whose words were split. */
 bool settings_read_line(struct parser *parser);
 /* Reads a setting that has one value, as if the value stood in double quotes. */

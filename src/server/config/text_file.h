@@ -6,7 +6,7 @@
 
 /* Appends the file's bytes. A file above CONFIG_FILE_BYTES_MOST is an error. */
 bool text_file_read(const char *path, struct buffer *text, struct config_error *ret_error);
-/* Reads a file that a setting refers to, as UTF-8. The text lasts as long as the parser. */
-bool text_file_read_value(struct parser *parser, const char *path, struct view *ret_text);
+/* Reads a file that a setting refers to, as UTF-8. Errors call it `name`. The text lasts as long as the parser. */
+bool text_file_read_value(struct parser *parser, const char *path, const char *name, struct view *ret_text);
 
 #endif

@@ -1,5 +1,5 @@
-/* `requirepass` and `user NAME rule...`: the users with whom a cluster is born. The lines are split apart from others,
- * since they may have any number of words, and the SHA-256 of a password begins as a comment does. */
+/* `requirepass` and `user NAME rule...`: the users with whom a cluster is created. Any word of these lines may be a
+ * misplaced password, so errors give its position and never repeat it. */
 #include "front/access/rights.h"
 #include "server/config/environment.h"
 #include "server/config/parser.h"
@@ -8,45 +8,6 @@
 #include "users/table.h"
 #include "users/user.h"
 #include "users/words.h"
-
-static bool is_blank(uint8_t byte) {
-    return byte == ' ' || byte == '\t';
-}
-
-/* Alone, since the SHA-256 of a password begins so too. */
-static bool is_comment(struct view word) {
-    return view_equal(word, VIEW("#"));
-}
-
-/* The next word, without the double quotes around it. False at the end of the line; an open quote is part of the word.
- */
-static bool take_word(struct view *line, struct view *ret_word) {
-    size_t at = 0;
-    while (at < line->size && is_blank(line->data[at])) {
-        at++;
-    }
-    size_t begin = at;
-    bool is_quoted = at < line->size && line->data[at] == '"';
-    if (is_quoted) {
-        size_t inside = view_find(view_slice(*line, at + 1, line->size - at - 1), '"');
-        size_t end = at + 1 + inside;
-        is_quoted = end < line->size && (end + 1 == line->size || is_blank(line->data[end + 1]));
-        begin = is_quoted ? at + 1 : at;
-        at = is_quoted ? end : at;
-    }
-    while (!is_quoted && at < line->size && !is_blank(line->data[at])) {
-        at++;
-    }
-    *ret_word = view_slice(*line, begin, at - begin);
-    size_t used = is_quoted ? at + 1 : at;
-    *line = view_slice(*line, used, line->size - used);
-    return is_quoted || (ret_word->size > 0 && !is_comment(*ret_word));
-}
-
-bool is_line_of_users(struct view line) {
-    struct view word;
-    return take_word(&line, &word) && (word_is(word, "user") || word_is(word, "requirepass"));
-}
 
 /* ---- rules ---- */
 
@@ -64,9 +25,6 @@ static const char *check_rule(const struct command_index *commands, struct user 
     }
     if (rule_is_of_access_key(rule)) {
         return "Access keys cannot be set in the configuration; use GRAMME.ACCESSKEY CREATE";
-    }
-    if (rule_is_rate_limit(rule)) {
-        return "Rate limits cannot be set in the configuration; use ACL SETUSER";
     }
     const char *problem = command_rule_problem(commands, rule);
     return problem != NULL ? problem : user_apply(user, rule);
@@ -106,75 +64,83 @@ bool parse_password(struct parser *parser, struct view password) {
     return true;
 }
 
-static bool expand_rule(struct parser *parser, struct view *rule) {
-    bool is_password = view_starts_with(*rule, VIEW(">")) || view_starts_with(*rule, VIEW("<"));
-    return is_password ? environment_expand_password(parser, rule, 1) : environment_expand(parser, rule);
+bool parse_requirepass(struct parser *parser) {
+    const struct words *words = &parser->words;
+    if (words->count != 2) {
+        return parser_fail(parser, words->count == 1
+                                       ? "requirepass needs a password"
+                                       : "requirepass takes one password; put one that contains spaces in double "
+                                         "quotes, and a space after the # of a comment");
+    }
+    if (words->word[1].quote == 0 && view_starts_with(words->word[1].text, VIEW(":"))) {
+        return parser_fail(parser, "the password starts with ':'; put a space after the ':', or the value in double "
+                                   "quotes");
+    }
+    return parser_check_exact(parser, "the password", &words->word[1]) && parse_password(parser, words->word[1].text);
 }
 
-static bool parse_rules(struct parser *parser, struct view name, struct view line, struct buffer *rules) {
+static bool expand_rule(struct parser *parser, struct word *rule) {
+    if (rule->quote == 0 && view_equal(rule->text, VIEW(">"))) {
+        return parser_fail(parser, "a password must follow its '>' without a space; write \">\" for an empty one");
+    }
+    const bool is_password = view_starts_with(rule->text, VIEW(">")) || view_starts_with(rule->text, VIEW("<"));
+    return is_password ? environment_expand_password(parser, &rule->text, 1) : environment_expand(parser, &rule->text);
+}
+
+static bool parse_rules(struct parser *parser, struct buffer *rules) {
     struct command_index commands;
     struct user user;
-    struct view rule;
     const char *problem = NULL;
     user_init(&user);
     command_index_init(&commands);
     write_sized(rules, VIEW("reset"));
     struct buffer joined = {0};
     bool is_good = true;
-    while (problem == NULL && take_word(&line, &rule) && (is_good = expand_rule(parser, &rule))) {
+    size_t next = 2;
+    while (problem == NULL && next < parser->words.count &&
+           (is_good = expand_rule(parser, &parser->words.word[next]))) {
         if (rule_is_open_selector(buffer_view(&joined))) {
             buffer_append_byte(&joined, ' ');
         } else {
             buffer_clear(&joined);
         }
-        buffer_append_view(&joined, rule);
+        buffer_append_view(&joined, parser->words.word[next++].text);
         if (!rule_is_open_selector(buffer_view(&joined))) {
             problem = check_rule(&commands, &user, buffer_view(&joined));
             write_sized(rules, buffer_view(&joined));
         }
     }
-    rule = buffer_view(&joined);
-    problem = rule_is_open_selector(rule) ? "Unmatched parenthesis in selector" : problem;
+    problem = rule_is_open_selector(buffer_view(&joined)) ? "Unmatched parenthesis in selector" : problem;
     is_good =
-        is_good && (problem == NULL || parser_fail(parser, "user %.*s: '%.*s': %s", SHOWN(name), SHOWN(rule), problem));
+        is_good && (problem == NULL || parser_fail(parser, "rule %zu after the user's name: %s", next - 2, problem));
     buffer_release(&joined);
     user_release(&user);
     return is_good;
 }
 
-static bool parse_user(struct parser *parser, struct view line) {
-    struct view name;
-    struct buffer rules = {0};
-    bool has_name = take_word(&line, &name);
-    if (has_name && !environment_expand(parser, &name)) {
+static bool parse_name(struct parser *parser, struct view *ret_name) {
+    struct word *name = parser->words.count > 1 ? &parser->words.word[1] : NULL;
+    /* ACL USERS would show a password that stands in the name's place, or has no space in front of it. */
+    const bool has_name = name != NULL && (name->quote != 0 || view_find(name->text, '>') == name->text.size);
+    if (has_name && !(parser_check_exact(parser, "the user's name", name) && environment_expand(parser, &name->text))) {
         return false;
     }
-    if (!has_name || !word_is_one(name) || name.size > USERS_NAME_BYTES_MOST) {
+    if (!has_name || !word_is_one(name->text) || name->text.size > USERS_NAME_BYTES_MOST) {
         return parser_fail(parser,
                            "expected 'user NAME [rule ...]', for example: user alice on >password ~cart:* +@read");
     }
-    if (is_there(&parser->config.users, name)) {
-        return parser_fail(parser, "user '%.*s' is defined twice", SHOWN(name));
-    }
-    bool is_good = parse_rules(parser, name, line, &rules);
+    *ret_name = name->text;
+    return !is_there(&parser->config.users, name->text) || parser_fail(parser, "this user is defined twice");
+}
+
+bool parse_user(struct parser *parser) {
+    struct view name = {0};
+    struct buffer rules = {0};
+    const bool is_good = parse_name(parser, &name) && parse_rules(parser, &rules);
     if (is_good) {
         write_sized(&parser->config.users, name);
         write_sized(&parser->config.users, buffer_view(&rules));
     }
     buffer_release(&rules);
     return is_good;
-}
-
-bool parse_line_of_users(struct parser *parser, struct view line) {
-    struct view setting;
-    struct view password;
-    (void)take_word(&line, &setting);
-    if (environment_replaces(parser, setting)) {
-        return true;
-    }
-    if (word_is(setting, "user")) {
-        return parse_user(parser, line);
-    }
-    return take_word(&line, &password) ? parse_password(parser, password)
-                                       : parser_fail(parser, "requirepass needs a password");
 }

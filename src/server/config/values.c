@@ -29,6 +29,14 @@ bool parse_size(struct parser *parser, const char *name, struct view word, uint6
     return true;
 }
 
+bool value_take_unit(struct parser *parser, struct view *number, struct view unit) {
+    const struct view joined = parser_join(parser, *number, unit);
+    uint64_t ignored;
+    const bool is_quantity = size_from_text(joined, &ignored) || duration_from_text(joined, UNIT_US, &ignored);
+    *number = is_quantity ? joined : *number;
+    return is_quantity;
+}
+
 /* YAML and templates turn yes and no into these words. */
 static bool is_synonym(struct view word, const char *choice) {
     if (strcmp(choice, "yes") == 0) {
@@ -56,7 +64,8 @@ bool parse_choice(struct parser *parser, const char *name, struct view word, con
 
 bool parse_hex16(struct parser *parser, const char *name, struct view word, uint8_t ret[16]) {
     if (!hex_decode(word, ret, 16)) {
-        return parser_fail(parser, "%s must be 32 hexadecimal digits, not '%.*s'", name, SHOWN(word));
+        /* The word may be a secret that is in the wrong line. */
+        return parser_fail(parser, "%s must be 32 hexadecimal digits", name);
     }
     static const uint8_t zeros[16];
     if (memcmp(ret, zeros, sizeof(zeros)) == 0) {
@@ -89,7 +98,7 @@ bool parse_address(struct parser *parser, const char *name, struct view word, ch
     if (!parse_plain(parser, name, word, ret, MEMBER_ADDRESS_SIZE)) {
         return false;
     }
-    if (!config_split_address(ret, host, &port)) {
+    if (!config_split_address(ret, host, &port) || strchr(ret, '@') != NULL) {
         return parser_fail(parser, "%s must be HOST:PORT or [IPV6]:PORT, not '%.*s'", name, SHOWN(word));
     }
     return true;

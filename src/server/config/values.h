@@ -9,6 +9,8 @@ bool parse_number(struct parser *parser, const char *name, struct view word, uin
                   uint32_t *ret);
 /* From `least` bytes to 4 TiB. */
 bool parse_size(struct parser *parser, const char *name, struct view word, uint64_t least, uint64_t *ret);
+/* If the two words are a size or a time, such as 512 MB, joins them in *number and returns true. */
+bool value_take_unit(struct parser *parser, struct view *number, struct view unit);
 /* The place of the word among the choices, which end with NULL. */
 bool parse_choice(struct parser *parser, const char *name, struct view word, const char *const *choices, int *ret);
 bool parse_hex16(struct parser *parser, const char *name, struct view word, uint8_t ret[16]);

@@ -3,61 +3,143 @@
 #include "base/ascii.h"
 #include "base/utf8.h"
 
-enum quote { QUOTE_NONE, QUOTE_SINGLE, QUOTE_DOUBLE };
+static const char control_character[] = "the line contains a control character";
+static const char open_quote[] = "a value that starts with a quote must end with the same quote; to keep the quote, "
+                                 "put the value in double quotes, or " WORDS_VARIABLE_ADVICE;
+static const char inner_quote[] = "a word has a quote inside it; put the whole word in double quotes, as in "
+                                  "\">it's me\", or, if it contains a double quote, " WORDS_VARIABLE_ADVICE;
+static const char backslash[] = "a backslash between quotes is ambiguous, because Redis reads it as an escape; write "
+                                "the value without quotes, or " WORDS_VARIABLE_ADVICE;
+static const char typographic_quote[] =
+    "the line has a typographic quote or a backtick; replace it with a plain double "
+    "quote, or put the value in double quotes to keep it";
+static const char special_space[] = "the line has a no-break space or an invisible character; replace it with a plain "
+                                    "space, or put the value in double quotes to keep it";
 
-static bool is_plain_blank(uint8_t byte) {
-    return byte == ' ' || byte == '\t';
+static bool starts_with_any(struct view text, const char *bytes) {
+    return text.size > 0 && text.data[0] != '\0' && strchr(bytes, text.data[0]) != NULL;
 }
 
-static enum quote quote_at(struct view text, size_t *ret_size) {
-    static const uint16_t singles[] = {'\'', '`', 0x00b4, 0x2018, 0x2019, 0x201a, 0x201b, 0x2039, 0x203a};
-    static const uint16_t doubles[] = {'"', 0x00ab, 0x00bb, 0x201c, 0x201d, 0x201e, 0x201f};
-    uint32_t character = text.size == 0 ? 0 : utf8_first(text, ret_size);
-    for (size_t i = 0; i < sizeof(singles) / sizeof(singles[0]); i++) {
-        if (character == singles[i]) {
-            return QUOTE_SINGLE;
+static bool is_at_gap(struct view rest) {
+    return rest.size == 0 || starts_with_any(rest, " \t");
+}
+
+/* Word processors and web pages replace plain quotes and spaces with characters that look like them. */
+static const char *check_character(struct view text, size_t *ret_size) {
+    const uint32_t character = utf8_first(text, ret_size);
+    if ((character >= 0x2018 && character <= 0x201f) || character == 0x2039 || character == 0x203a ||
+        character == 0xab || character == 0xbb || character == 0xb4) {
+        return typographic_quote;
+    }
+    return character >= 0x80 && blank_size(text) > 0 ? special_space : NULL;
+}
+
+/* Backticks are common inside generated passwords, so only one that could open a value is refused. */
+static const char *check_unquoted(struct view word) {
+    const char *problem =
+        starts_with_any(view_from(word, starts_with_any(word, "=:>") ? 1 : 0), "`") ? typographic_quote : NULL;
+    for (size_t size = 0; problem == NULL && word.size > 0; word = view_from(word, size)) {
+        problem = starts_with_any(word, "\"'") ? inner_quote : check_character(word, &size);
+    }
+    return problem;
+}
+
+/* `*rest` is not empty. One of `separators` also ends the word. */
+static const char *take_word(struct view *rest, const char *separators, struct word *ret_word) {
+    if (!starts_with_any(*rest, "\"'")) {
+        size_t size = 0;
+        while (!is_at_gap(view_from(*rest, size)) && !starts_with_any(view_from(*rest, size), separators)) {
+            size++;
         }
+        const struct view text = view_truncated(*rest, size);
+        *ret_word = (struct word){text, text, 0};
+        *rest = view_from(*rest, size);
+        return check_unquoted(text);
     }
-    for (size_t i = 0; i < sizeof(doubles) / sizeof(doubles[0]); i++) {
-        if (character == doubles[i]) {
-            return QUOTE_DOUBLE;
+    const uint8_t quote = rest->data[0];
+    const struct view inside = view_from(*rest, 1);
+    const struct view text = view_truncated(inside, view_find(inside, quote));
+    *ret_word = (struct word){text, text, (char)quote};
+    if (quote == '"' ? view_find(text, '\\') < text.size : view_ends_with(text, VIEW("\\"))) {
+        return backslash;
+    }
+    if (text.size == inside.size) {
+        return open_quote;
+    }
+    *rest = view_from(inside, text.size + 1);
+    return is_at_gap(*rest) || starts_with_any(*rest, separators) ? NULL : open_quote;
+}
+
+/* A separator that starts a word belongs to that word, as in the prefix `:1:`. */
+static struct view skip_separator(struct view rest) {
+    const struct view next = view_trimmed(rest);
+    const bool has_one = starts_with_any(next, "=:") && (next.data == rest.data || is_at_gap(view_from(next, 1)));
+    return has_one ? view_from(next, 1) : rest;
+}
+
+/* Passwords and their hashes may start with `#`, so in their lines it must stand alone. */
+static bool is_at_end(struct view rest, const struct words *words) {
+    const bool has_passwords =
+        words->count > 0 && (word_is(words->word[0].text, "user") || word_is(words->word[0].text, "requirepass"));
+    return rest.size == 0 || (rest.data[0] == '#' && (!has_passwords || is_at_gap(view_from(rest, 1))));
+}
+
+const char *words_split(struct view line, struct arena *arena, struct words *ret_words) {
+    const char *problem = ascii_has_control(line) ? control_character : NULL;
+    *ret_words = (struct words){0};
+    for (line = view_trimmed(line); problem == NULL && !is_at_end(line, ret_words); line = view_trimmed(line)) {
+        const bool is_name = ret_words->count == 0;
+        ret_words->word = arena_grow(arena, ret_words->word, ret_words->count, sizeof(struct word));
+        problem = take_word(&line, is_name ? "=:" : "", &ret_words->word[ret_words->count++]);
+        line = is_name ? skip_separator(line) : line;
+    }
+    return problem;
+}
+
+const char *word_of_value(struct view value, struct view *ret_text) {
+    struct view rest = view_trimmed(value);
+    if (starts_with_any(rest, "\"'")) {
+        struct word word;
+        const char *problem = take_word(&rest, "", &word);
+        *ret_text = word.text;
+        return problem == NULL && rest.size > 0 ? open_quote : problem;
+    }
+    *ret_text = rest;
+    const char *problem = starts_with_any(rest, "`") ? typographic_quote : NULL;
+    for (size_t size = 0; problem == NULL && rest.size > 0; rest = view_from(rest, size)) {
+        problem = check_character(rest, &size);
+    }
+    return problem;
+}
+
+struct view line_name(struct view line) {
+    struct word name = {0};
+    line = view_trimmed(line);
+    if (!is_at_end(line, &(struct words){0})) {
+        (void)take_word(&line, "=:", &name);
+    }
+    return name.text;
+}
+
+static bool is_read_back(struct view written, struct view text) {
+    struct word word;
+    return written.size > 0 && !starts_with_any(written, "#=:") && take_word(&written, "", &word) == NULL &&
+           written.size == 0 && view_equal(word.text, text);
+}
+
+bool word_append(struct buffer *line, struct view text) {
+    static const char *const quotes[] = {"", "\"", "'"};
+    const size_t start = buffer_size(line);
+    for (size_t i = utf8_is_valid(text) ? 0 : 1; i < sizeof(quotes) / sizeof(quotes[0]); i++) {
+        buffer_append_string(line, quotes[i]);
+        buffer_append_view(line, text);
+        buffer_append_string(line, quotes[i]);
+        if (!ascii_has_control(text) && is_read_back(view_from(buffer_view(line), start), text)) {
+            return true;
         }
+        buffer_truncate(line, start);
     }
-    return QUOTE_NONE;
-}
-
-/* Where the last character begins. `text` must not be empty. */
-static size_t last_of(struct view text) {
-    size_t at = text.size - 1;
-    while (at > 0 && text.size - at < 4 && (text.data[at] & 0xc0) == 0x80) {
-        at--;
-    }
-    return at;
-}
-
-struct view word_strip(struct view word) {
-    size_t size = 0;
-    while ((size = blank_size(word)) > 0) {
-        word = view_from(word, size);
-    }
-    while (word.size > 0 && blank_size(view_from(word, last_of(word))) == word.size - last_of(word)) {
-        word.size = last_of(word);
-    }
-    size_t open = 0;
-    size_t closed = 0;
-    enum quote quote = quote_at(word, &open);
-    if (quote != QUOTE_NONE && word.size > open) {
-        size_t last = last_of(word);
-        if (quote_at(view_from(word, last), &closed) == quote && last + closed == word.size) {
-            return view_slice(word, open, last - open);
-        }
-    }
-    return word;
-}
-
-bool word_begins_with_quote(struct view word) {
-    size_t size = 0;
-    return quote_at(word, &size) != QUOTE_NONE;
+    return false;
 }
 
 bool word_is(struct view word, const char *name) {
@@ -73,106 +155,6 @@ bool word_is(struct view word, const char *name) {
         name++;
     }
     return word.size == 0 && *name == '\0';
-}
-
-/* The word at `at`; *ret_end: behind it. */
-static bool take_plain(struct view line, size_t at, struct word *ret_word, size_t *ret_end) {
-    bool is_quoted = line.data[at] == '"';
-    size_t begin = at + (is_quoted ? 1 : 0);
-    size_t end = begin;
-    while (end < line.size && (is_quoted ? line.data[end] != '"' : !is_plain_blank(line.data[end]))) {
-        end++;
-    }
-    if (is_quoted && (end == line.size || (end + 1 < line.size && !is_plain_blank(line.data[end + 1])))) {
-        return false;
-    }
-    struct view written = view_slice(line, begin, end - begin);
-    *ret_word = (struct word){is_quoted ? written : word_strip(written), written, is_quoted};
-    *ret_end = end + (is_quoted ? 1 : 0);
-    return true;
-}
-
-/* What parts the name from its value, and the names of a keyspace's choices from theirs; prefixes and paths, which come
- * first, may have all of it in them. */
-static bool is_separator(struct view line, size_t at, size_t place) {
-    return at < line.size && ((line.data[at] == '=' && place != 1) || (line.data[at] == ':' && place == 0));
-}
-
-static size_t skip_blanks(struct view line, size_t at) {
-    size_t size = 0;
-    while ((size = blank_size(view_from(line, at))) > 0) {
-        at += size;
-    }
-    return at;
-}
-
-static bool take_loose(struct view line, size_t at, size_t place, struct word *ret_word, size_t *ret_end) {
-    size_t size = 0;
-    size_t begin = at;
-    enum quote quote = quote_at(view_from(line, at), &size);
-    at += quote == QUOTE_NONE ? 0 : size;
-    size_t inside = at;
-    for (; at < line.size; at += size) {
-        struct view rest = view_from(line, at);
-        if (quote != QUOTE_NONE && quote_at(rest, &size) == quote) {
-            size_t end = at + size;
-            if (end == line.size || blank_size(view_from(line, end)) > 0 || is_separator(line, end, place)) {
-                struct view text = view_slice(line, inside, at - inside);
-                bool is_plain = line.data[begin] == '"' && line.data[at] == '"';
-                *ret_word = (struct word){text, is_plain ? text : view_slice(line, begin, end - begin), is_plain};
-                *ret_end = end;
-                return true;
-            }
-        }
-        if (quote == QUOTE_NONE && (blank_size(rest) > 0 || is_separator(line, at, place))) {
-            break;
-        }
-        (void)utf8_first(rest, &size);
-    }
-    struct view written = view_slice(line, begin, at - begin);
-    *ret_word = (struct word){written, written, false};
-    *ret_end = at;
-    return quote == QUOTE_NONE;
-}
-
-/* Behind a name: `name=value`, `name: value`, `name = value`. A separator that stands alone belongs to neither side;
- * one that begins a word belongs to the word, as in a prefix `:1:`. */
-static size_t skip_separator(struct view line, size_t at, size_t place) {
-    if (is_separator(line, at, place)) {
-        return at + 1;
-    }
-    size_t next = skip_blanks(line, at);
-    bool is_alone =
-        next + 1 < line.size && is_separator(line, next, place) && blank_size(view_from(line, next + 1)) > 0;
-    return is_alone ? next + 1 : next;
-}
-
-enum words_status words_split(struct view line, enum words_style style, struct words *ret_words) {
-    ret_words->count = 0;
-    if (ascii_has_control(line)) {
-        return WORDS_CONTROL_BYTE;
-    }
-    size_t at = 0;
-    for (;;) {
-        while (at < line.size && is_plain_blank(line.data[at])) {
-            at++;
-        }
-        at = style == WORDS_LOOSE ? skip_blanks(line, at) : at;
-        if (at == line.size || line.data[at] == '#') {
-            return WORDS_OK;
-        }
-        if (ret_words->count == CONFIG_WORDS_MOST) {
-            return WORDS_TOO_MANY;
-        }
-        struct word *word = &ret_words->word[ret_words->count];
-        bool is_whole =
-            style == WORDS_PLAIN ? take_plain(line, at, word, &at) : take_loose(line, at, ret_words->count, word, &at);
-        if (!is_whole) {
-            return WORDS_OPEN_QUOTE;
-        }
-        at = style == WORDS_LOOSE ? skip_separator(line, at, ret_words->count) : at;
-        ret_words->count++;
-    }
 }
 
 bool line_take(struct view *rest, struct view *ret_line) {

@@ -1,6 +1,7 @@
 #include "server/health/config_watch.h"
 
 #include "base/ensure.h"
+#include "server/config/paths.h"
 #include "server/config_users.h"
 #include "server/health/file_stamp.h"
 #include "server/health/ignored_settings.h"
@@ -45,7 +46,10 @@ static uint64_t stamp_of_files(const struct config *config) {
     for (char **variable = environ; *variable != NULL; variable++) {
         const char *suffix = strstr(*variable, "_FILE=");
         if (suffix != NULL && view_starts_with(view_of_string(*variable), VIEW("GRAMME_"))) {
-            stamp = file_stamp(suffix + strlen("_FILE="), stamp);
+            char path[CONFIG_PATH_SIZE];
+            const bool fits =
+                path_join(path_base_of(config->path), view_of_string(suffix + strlen("_FILE=")), path, sizeof(path));
+            stamp = fits ? file_stamp(path, stamp) : stamp;
         }
     }
     return stamp;

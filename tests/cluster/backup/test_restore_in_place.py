@@ -86,7 +86,7 @@ def test_every_type_comes_back_after_a_flush_a_delete_and_an_overwrite():
         restore(cluster, folder, "--prefix", "small:")
         expect(node, {0: {key: value for key, value in before[0].items() if key.startswith(b"small:")},
                       3: {b"counter": before[3][b"counter"]}})
-        assert kinds(restore(cluster, folder, "--prefix", "small:*", code=1)["missing"]) == {"no-keys"}
+        assert kinds(restore(cluster, folder, "--prefix", "smal:", code=1)["missing"]) == {"no-keys"}
 
 
 def test_replace_brings_back_keys_whose_tombstones_were_purged():

@@ -3,8 +3,9 @@
 import os
 import subprocess
 import sys
+import tempfile
 
-from harness import Cluster, run_tests
+from harness import BINARY, Cluster, ReplyError, run_tests
 
 
 def saved_as(node, change, encoding):
@@ -64,6 +65,52 @@ def test_backups_take_folders_as_shells_complete_them():
             gramme(node, "backup", typed, f"{cluster.folder}/{where}")
         for name in ("one", "two words", "three"):
             assert os.path.exists(os.path.join(cluster.folder, name, "gramme.backup")), name
+
+
+def test_a_starred_prefix_is_refused_but_can_be_removed():
+    with Cluster(1) as cluster:
+        node = cluster.nodes[0]
+        for words, error in ((("SET", "lock:*", "consistency", "linearizable"), "a prefix is not a pattern"),
+                             (("DEL", "lock:*"), "there is no keyspace with that prefix")):
+            with node.connect() as connection:
+                try:
+                    reply = connection.command("GRAMME.KEYSPACE", *words)
+                except ReplyError as refusal:
+                    reply = refusal
+            assert error in str(reply), reply
+        done = subprocess.run([node.binary, "restore", cluster.folder, "--into", f"{node.host}:{node.port}",
+                               "--prefix", "lock:*"], capture_output=True, text=True, check=False, timeout=60)
+        assert done.returncode == 2 and "a prefix is not a pattern" in done.stderr, done
+
+
+def test_a_relative_data_folder_counts_from_the_file():
+    with Cluster(1) as cluster:
+        node = cluster.nodes[0]
+        assert node.ask("SET", "key", "kept") == "OK"
+        assert node.stop() == 0
+        beside = os.path.dirname(node.config)
+        node.rewrite_config((f"data {node.folder}", f"data {os.path.relpath(node.folder, beside)}"))
+        node.start()
+        cluster.wait_ready()
+        assert node.ask("GET", "key") == b"kept"
+        assert node.stop() == 0
+        os.mkdir(os.path.join(beside, "etc"))
+        moved = os.path.join(beside, "etc", "gramme.conf")
+        os.rename(node.config, moved)
+        done = subprocess.run([node.binary, "server", "--config", moved], cwd=beside, capture_output=True, text=True,
+                              check=False, timeout=60)
+        assert done.returncode == 3 and f'set data to "{os.path.realpath(node.folder)}"' in done.stderr, done
+        assert os.listdir(os.path.dirname(moved)) == ["gramme.conf"]
+
+
+def test_init_writes_paths_that_are_read_back():
+    with tempfile.TemporaryDirectory(prefix="gramme-test-") as here:
+        for words in (["init", "--folder", "a ${B}", "--data", "c\\d #1", "--zone", "#it's"],
+                      ["check-config", "a ${B}/gramme.conf"]):
+            done = subprocess.run([BINARY, *words], cwd=here, capture_output=True, text=True, check=False, timeout=60)
+            assert done.returncode == 0, done
+        assert f" {os.path.realpath(here)}/c\\d #1\n" in done.stdout and " #it's " in done.stdout, done.stdout
+        assert "/a ${B}/" in done.stdout, done.stdout
 
 
 if __name__ == "__main__":

@@ -156,12 +156,13 @@ static void test_missing(void **state) {
 
 static void test_unknown(void **state) {
     (void)state;
-    refuse(HEAD "foo 1\n" TAIL, "gramme.conf:5: unknown setting 'foo'");
+    refuse(HEAD "foo 1\n" TAIL, "gramme.conf:5: unknown setting; 'gramme settings' lists them");
     refuse(HEAD "shard 1\n" TAIL, "gramme.conf:5: unknown setting 'shard'; did you mean 'shards'?");
     refuse(HEAD "writequorum 1\n" TAIL, "gramme.conf:5: unknown setting 'writequorum'; did you mean 'write-quorum'?");
     refuse(HEAD "deadline 1\n" TAIL, "gramme.conf:5: unknown setting 'deadline'; did you mean 'deadline-ms'?");
-    refuse(HEAD "\"\" 1\n" TAIL, "gramme.conf:5: unknown setting ''");
-    refuse(HEAD "\n#\nkeyspace a quorum 1\n" TAIL, "gramme.conf:7: unknown keyspace option 'quorum'");
+    refuse(HEAD "\"\" 1\n" TAIL, "gramme.conf:5: unknown setting; 'gramme settings' lists them");
+    refuse(HEAD "\n#\nkeyspace a quorum 1\n" TAIL,
+           "gramme.conf:7: unknown keyspace option; 'gramme settings' lists them");
     refuse(HEAD "keyspace a read-qorum 1\n" TAIL,
            "gramme.conf:5: unknown keyspace option 'read-qorum'; did you mean 'read-quorum'?");
 }
@@ -176,8 +177,7 @@ static void test_duplicate(void **state) {
     refuse(HEAD "keyspace a read-quorum 1 read-quorum 1\n" TAIL, "gramme.conf:5: 'read-quorum' is set twice");
     refuse(HEAD "keyspace a durability none durability sync\n" TAIL, "gramme.conf:5: 'durability' is set twice");
     refuse(HEAD MEMBER1 TAIL, "gramme.conf:7: member " ID1 " is defined twice, first in line 5");
-    refuse(HEAD TAIL "member " ID3 "0 a 1 b:1 c:1",
-           "gramme.conf:8: the id of a member must be 32 hexadecimal digits, not '" ID3 "0'");
+    refuse(HEAD TAIL "member " ID3 "0 a 1 b:1 c:1", "gramme.conf:8: the id of a member must be 32 hexadecimal digits");
     refuse(HEAD MEMBER1 "member " ID2 " a 1 127.0.0.1:17001 b:1",
            "gramme.conf:6: the address 127.0.0.1:17001 is already used by the member in line 5");
     refuse(HEAD MEMBER1 "member " ID2 " a 1 b:1 127.0.0.1:17001",
@@ -265,15 +265,11 @@ static void test_shapes(void **state) {
     refuse("member " ID2 " a 1 b:1 b:0", "gramme.conf:1: the peer address must be HOST:PORT or [IPV6]:PORT, not 'b:0'");
     refuse("member " ID2 " a 1 b:1 ::1:7000",
            "gramme.conf:1: the peer address must be HOST:PORT or [IPV6]:PORT, not '::1:7000'");
-    refuse("cluster-id 12", "gramme.conf:1: cluster-id must be 32 hexadecimal digits, not '12'");
-    refuse("cluster-id 0000000000000000000000000000000x",
-           "gramme.conf:1: cluster-id must be 32 hexadecimal digits, not '0000000000000000000000000000000x'");
+    refuse("cluster-id 12", "gramme.conf:1: cluster-id must be 32 hexadecimal digits");
+    refuse("cluster-id 0000000000000000000000000000000x", "gramme.conf:1: cluster-id must be 32 hexadecimal digits");
     refuse("node-id 00000000000000000000000000000000", "gramme.conf:1: node-id must not be all zeros");
     refuse("data \"\"", "gramme.conf:1: data must be 1 to 1023 bytes long");
-    refuse("data \"a", "gramme.conf:1: a value that starts with a double quote must end with one");
-    refuse("data \"a\"b", "gramme.conf:1: a value that starts with a double quote must end with one");
     refuse("data a\x01", "gramme.conf:1: the line contains a control character");
-    refuse("a b c d e f g h i j k l m n o p q", "gramme.conf:1: the line has more than 16 words");
 }
 
 static void test_quorums_out_of_reach(void **state) {

@@ -131,7 +131,7 @@ static void a_secret_file_is_read_as_editors_save_it(void **state) {
     const struct view forms[] = {VIEW("${A}"), VIEW("${A}\n"), VIEW("\xef\xbb\xbf${A}\r\n"),
                                  VIEW("\xff\xfe$\0{\0A\0}\0\r\0\n\0")};
     set("GRAMME_REQUIREPASS_FILE", "password");
-    refuses(NODE, "GRAMME_REQUIREPASS: password: cannot open it");
+    refuses(NODE, "GRAMME_REQUIREPASS: GRAMME_REQUIREPASS_FILE: cannot open it");
     for (size_t i = 0; i < sizeof(forms) / sizeof(forms[0]); i++) {
         save("password", forms[i]);
         accepts(NODE);
@@ -188,20 +188,134 @@ static void an_error_does_not_quote_a_password(void **state) {
 
 static void a_password_may_contain_a_reference(void **state) {
     (void)state;
-    set("WORD", "new");
+    assert_int_equal(unsetenv("WORD"), 0);
     accepts(NODE "requirepass x${q7}$${WORD}\nuser shop on >${WORD}!\n");
     assert_last_rule(&config.password, ">x${q7}$${WORD}");
     assert_last_rule(&config.users, ">${WORD}!");
+    set("WORD", "new");
+    refuses(NODE "requirepass shop-${WORD}", "gramme.conf:6: a part of the password has the form ${NAME}");
+    refuses(NODE "user shop on >${WORD}!", "gramme.conf:6: a part of the password has the form ${NAME}");
     accepts(NODE "requirepass $${WORD}");
     assert_last_rule(&config.password, ">${WORD}");
 }
 
-static void a_path_that_exists_is_not_expanded(void **state) {
+static void a_path_that_exists_unexpanded_is_refused(void **state) {
     (void)state;
     set("WORD", "new");
     assert_true(folder_make("data-${WORD}"));
-    accepts(NODE "data data-${WORD}");
+    refuses(NODE "data data-${WORD}", "gramme.conf:6: data is ambiguous");
+    accepts(NODE "data data-$${WORD}");
     assert_string_equal(config.data, "data-${WORD}");
+}
+
+static void no_error_repeats_a_secret(void **state) {
+    (void)state;
+    static const char *const lines[] = {
+        "hunter2",
+        "hunter2 ~* +@all",
+        "requirepas hunter2",
+        "requirepasshunter2",
+        "password = hunter2",
+        "requirepass my hunter2",
+        "requirepass 'hunter2'",
+        "requirepass \"hunter2",
+        "user shop on > hunter2",
+        "user shop on hunter2",
+        "user shop on >my +hunter2",
+        "user shop <hunter2",
+        "user shop #hunter2",
+        "user shop (>hunter2)",
+        "user shop (~a >hunter2",
+        "user shop>hunter2 on",
+        "user hunter2 shop",
+        "dynamodb-secret hunter2",
+        "previous-cluster-secret hunter2 x",
+        "member hunter2 a 1 a:1 a:2",
+        "seed redis://shop:hunter2@a:1",
+        "seed hunter2@a:1",
+        "discovery shop:hunter2@a",
+        "memory-limit 1gbrequirepass hunter2",
+        "keyspace a: hunter2 x",
+    };
+    static const char *const variables[][2] = {
+        {"GRAMME_REQUIREPASS_FILE", "hunter2"},    {"GRAMME_CLUSTER_SECRET", "hunter2"},
+        {"GRAMME_CLUSTER_SECRET_FILE", "hunter2"}, {"GRAMME_CLUSTER_ID", "hunter2"},
+        {"GRAMME_USER", "shop on hunter2"},        {"GRAMME_DYNAMODB_SECRET", "\"hunter2"},
+    };
+    for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
+        const char *error = load(lines[i]);
+        if (error[0] == '\0' || strstr(error, "hunter2") != NULL || strstr(error, "is missing") != NULL) {
+            fail_msg("%s: '%s'", lines[i], error);
+        }
+    }
+    for (size_t i = 0; i < sizeof(variables) / sizeof(variables[0]); i++) {
+        config_clear_environment();
+        set(variables[i][0], variables[i][1]);
+        refuses(NODE, "GRAMME_");
+        assert_null(strstr(load(NODE), "hunter2"));
+    }
+}
+
+static const char *load_from_folder(const char *text) {
+    static struct config_error error;
+    assert_true(folder_make("node"));
+    save("node/gramme.conf", view_of_string(text));
+    config_release(&config);
+    return config_load("node/gramme.conf", &config, &error) ? "" : error.text;
+}
+
+static void relative_paths_count_from_the_file(void **state) {
+    (void)state;
+    assert_string_equal(load_from_folder(POD), "");
+    assert_string_equal(config.data, "node/volume");
+    assert_string_equal(config.unix_socket, "node/volume/clients.sock");
+    save("node/secret", VIEW("inside"));
+    set("GRAMME_REQUIREPASS_FILE", "secret");
+    set("GRAMME_UNIX_SOCKET", "socket");
+    assert_string_equal(load_from_folder(NODE "data /srv/x\ntls-cert-file n.crt\ntls-key-file ../n.key"), "");
+    assert_last_rule(&config.password, ">inside");
+    assert_string_equal(config.data, "/srv/x");
+    assert_string_equal(config.unix_socket, "node/socket");
+    assert_string_equal(config.tls.certificate, "node/n.crt");
+    assert_string_equal(config.tls.key, "node/../n.key");
+    save("secret", VIEW("outside"));
+    assert_non_null(strstr(load_from_folder(NODE), "set GRAMME_REQUIREPASS_FILE to \"/"));
+}
+
+static void data_in_the_working_directory_is_not_left_behind(void **state) {
+    (void)state;
+    assert_true(folder_make("store/unrelated"));
+    assert_string_equal(load_from_folder(NODE "data store"), "");
+    assert_true(folder_make("store/db"));
+    assert_non_null(strstr(load_from_folder(NODE "data store"), "set data to \"/"));
+    assert_true(folder_make("node/store/db"));
+    assert_non_null(strstr(load_from_folder(NODE "data store"), "set data to \"/"));
+    assert_string_equal(load_from_folder(NODE "data ../store"), "");
+    assert_int_equal(symlink("../store", "node/linked"), 0);
+    assert_int_equal(symlink("store", "linked"), 0);
+    assert_string_equal(load_from_folder(NODE "data linked"), "");
+}
+
+static void variables_become_lines_with_the_same_meaning(void **state) {
+    (void)state;
+    struct buffer text = {0};
+    struct config_error error;
+    save("keyspaces", VIEW("${A}: conflict lww\n"));
+    set("GRAMME_KEYSPACE_FILE", "keyspaces");
+    set("GRAMME_SENTINEL_NAMES", "#1,it's");
+    set("GRAMME_MAXMEMORY", " '2 MB' ");
+    accepts(NODE);
+    buffer_append_view(&text, VIEW(NODE));
+    assert_true(config_lines_of_variable(&config, "keyspace", &text, &error));
+    assert_true(config_lines_of_variable(&config, "sentinel-names", &text, &error));
+    assert_true(config_lines_of_variable(&config, "maxmemory", &text, &error));
+    buffer_append_byte(&text, '\0');
+    config_clear_environment();
+    accepts((const char *)buffer_view(&text).data);
+    assert_int_equal(keyspace_of_key(&config.keyspaces, VIEW("${A}:1"))->conflict, CONFLICT_LWW);
+    assert_string_equal(config.sentinel_names, "#1,it's");
+    assert_int_equal(config.keyspaces.keyspaces[0].max_bytes, 2 << 20);
+    buffer_release(&text);
 }
 
 static void expect_sentence(void *context, struct view sentence) {
@@ -267,7 +381,11 @@ int main(void) {
         cmocka_unit_test_teardown(a_reference_is_never_taken_literally, reset),
         cmocka_unit_test_teardown(an_error_does_not_quote_a_password, reset),
         cmocka_unit_test_teardown(a_password_may_contain_a_reference, reset),
-        cmocka_unit_test_teardown(a_path_that_exists_is_not_expanded, reset),
+        cmocka_unit_test_teardown(a_path_that_exists_unexpanded_is_refused, reset),
+        cmocka_unit_test_teardown(no_error_repeats_a_secret, reset),
+        cmocka_unit_test_teardown(relative_paths_count_from_the_file, reset),
+        cmocka_unit_test_teardown(data_in_the_working_directory_is_not_left_behind, reset),
+        cmocka_unit_test_teardown(variables_become_lines_with_the_same_meaning, reset),
         cmocka_unit_test_teardown(only_a_misspelt_variable_is_reported, reset),
         cmocka_unit_test_teardown(discovery_derives_the_same_ids_everywhere, reset),
         cmocka_unit_test_teardown(discovery_names_what_is_wrong, reset),

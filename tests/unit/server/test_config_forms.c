@@ -64,6 +64,14 @@ static void refuse(const char *text, const char *expected) {
     assert_string_equal(error.text, expected);
 }
 
+static void refuse_for(const char *text, const char *cause) {
+    struct config config;
+    struct config_error error = {""};
+    if (config_parse(view_of_string(text), "gramme.conf", &config, &error) || strstr(error.text, cause) == NULL) {
+        fail_msg("%s: expected '%s', got '%s'", text, cause, error.text);
+    }
+}
+
 #define CHECK(line, name, expected) means(HEAD line "\n" MEMBER, name, expected)
 
 static void test_every_setting_in_capitals(void **state) {
@@ -105,7 +113,7 @@ static void test_quantities(void **state) {
     CHECK("object-buffer 1G", "object-buffer", "1073741824");
     CHECK("object-buffer 64m", "object-buffer", "67108864");
     CHECK("object-buffer 512 MB", "object-buffer", "536870912");
-    CHECK("object-buffer 512" NBSP "MB", "object-buffer", "536870912");
+    CHECK("object-buffer = 512 MB # half a gigabyte", "object-buffer", "536870912");
     CHECK("object-buffer \"512 MB\"", "object-buffer", "536870912");
     CHECK("memory-limit 1gib", "memory-limit", "1073741824");
     CHECK("memory-limit 1 t", "memory-limit", "1099511627776");
@@ -144,28 +152,68 @@ static void test_names_and_values(void **state) {
     CHECK("shards: 3", "shards", "3");
     CHECK("shards : 3", "shards", "3");
     CHECK("shards:3", "shards", "3");
-    CHECK("shards" NBSP "3", "shards", "3");
-    CHECK("shards " NBSP "3" NBSP, "shards", "3");
-    CHECK(NBSP "shards\t\t3\t# three", "shards", "3");
+    CHECK("\tshards\t\t3\t# it's \"three", "shards", "3");
     CHECK("shards '3'", "shards", "3");
-    CHECK("storage \xe2\x80\x9cmemory\xe2\x80\x9d", "storage", "memory");
+    CHECK("\"shards\"=\"3\"", "shards", "3");
     CHECK("log\xe2\x80\x93level debug", "log-level", "debug");
     CHECK("insecure-bind yes\xe2\x80\x91i\xe2\x80\x91know", "insecure-bind", "yes-i-know");
-    CHECK(NBSP "\n" NBSP "# only a comment\nshards 3", "shards", "3");
-    refuse(HEAD "shards" NBSP "3" NBSP "4",
-           "gramme.conf:5: 'shards' takes one value, not 2 (put a value that contains spaces in double quotes)");
-    refuse(HEAD "storage caf\xe9", "gramme.conf:5: this line is not valid UTF-8; save the file as UTF-8");
+    CHECK("# caf\xe9" NBSP "\nshards 3", "shards", "3");
+    refuse_for(HEAD "storage caf\xe9", "gramme.conf:5: this line is not valid UTF-8; save the file as UTF-8");
+}
+
+static void test_ambiguous_words_are_refused(void **state) {
+    (void)state;
+    static const char *const lines[] = {
+        "data %s",    "requirepass %s",   "requirepass = %s",           "keyspace %s conflict lww",
+        "user %s on", "user shop on >%s", "member " ID2 " %s 1 a:1 a:2"};
+    static const char *const words[][2] = {
+        {"it's", "a quote inside"},
+        {"a\"b\"", "a quote inside"},
+        {"\"a\\\\b\"", "backslash"},
+        {"\"a\\\"b\"", "backslash"},
+        {"'a\\'b'", "backslash"},
+        {"\"a", "must end with the same quote"},
+        {"'a", "must end with the same quote"},
+        {"\"a\"b", "must end with the same quote"},
+        {"`a`", "typographic"},
+        {"\xe2\x80\x9cx\xe2\x80\x9d", "typographic"},
+        {"\xc2\xabx\xc2\xbb", "typographic"},
+        {"x" NBSP, "no-break space"},
+        {"\xe2\x80\x8bx", "invisible"},
+    };
+    for (size_t line = 0; line < sizeof(lines) / sizeof(lines[0]); line++) {
+        for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
+            char text[256];
+            const char *place = strstr(lines[line], "%s");
+            const bool is_inside = place[-1] == '>' && strchr("\"'", words[i][0][0]) != NULL;
+            snprintf(text, sizeof(text), "%.*s%s%s", (int)(place - lines[line]), lines[line], words[i][0], place + 2);
+            refuse_for(text, is_inside ? "a quote inside" : words[i][1]);
+        }
+    }
+}
+
+static void test_a_word_too_many_is_refused(void **state) {
+    (void)state;
+    refuse_for("requirepass my secret", "takes one password");
+    refuse_for("requirepass = my secret", "takes one password");
+    refuse_for("requirepass my #1", "takes one password");
+    refuse_for("data /srv/my x", "takes one value");
+    refuse_for("memory-limit 1 GB 2", "takes one value");
+    refuse_for("memory-limit 1 000", "takes one value");
+    refuse_for("seed a:1 b:1", "expected 'seed");
+    refuse_for("keyspace a: conflict lww siblings", "expected 'keyspace");
 }
 
 static void test_lines_of_several_words(void **state) {
     (void)state;
     struct config config = parse_bytes(
-        VIEW(HEAD "Keyspace = cart: Conflict=LWW read-quorum = 1\nKEYSPACE" NBSP ":1:" NBSP "Durability" NBSP "NONE\n"
+        VIEW(HEAD "Keyspace = cart: Conflict=LWW maxmemory 2 MB read-quorum = 1\nKEYSPACE :1: Durability NONE\n"
                   "keyspace a=b write-quorum 3\nSEED '127.0.0.1:7002'\nseed=[::1]:7003\nseed: localhost:7004\n"
-                  "member = " ID1 NBSP "rack1 1 '127.0.0.1:7001' \xe2\x80\x9c\x31\x32\x37.0.0.1:17001\xe2\x80\x9d\n"));
+                  "member = " ID1 " rack1 1 '127.0.0.1:7001' \"127.0.0.1:17001\"\n"));
     const struct keyspace *keyspace = keyspace_of_key(&config.keyspaces, VIEW("cart:1"));
     assert_int_equal(keyspace->conflict, CONFLICT_LWW);
     assert_int_equal(keyspace->read_quorum, 1);
+    assert_int_equal(keyspace->max_bytes, 2 << 20);
     keyspace = keyspace_of_key(&config.keyspaces, VIEW(":1:key"));
     assert_int_equal(keyspace->prefix_bytes, 3);
     assert_int_equal(keyspace->durability, DURABILITY_NONE);
@@ -191,20 +239,20 @@ static void test_a_new_folder(void **state) {
     FOLDER("data=\"/srv/my x\"", "/srv/my x");
     FOLDER("data =/srv/x", "/srv/x");
     FOLDER("data: /srv/x", "/srv/x");
-    FOLDER("data \xe2\x80\x9e/srv/x\xe2\x80\x9c", "/srv/x");
-    FOLDER("data " NBSP "/srv/x" NBSP, "/srv/x");
     FOLDER("data /srv/x/", "/srv/x/");
-    FOLDER("data /srv/bob's", "/srv/bob's");
-    FOLDER("data /srv/caf\xc3\xa9" NBSP "1", "/srv/caf\xc3\xa9" NBSP "1");
+    FOLDER("data \"/srv/bob's\"", "/srv/bob's");
+    FOLDER("data '/srv/a\\b \"c\"'", "/srv/a\\b \"c\"");
+    FOLDER("data /srv/a\\b#c", "/srv/a\\b#c");
+    FOLDER("data \"/srv/caf\xc3\xa9" NBSP "1\"", "/srv/caf\xc3\xa9" NBSP "1");
     FOLDER("data \"'/srv/x'\"", "'/srv/x'");
-    refuse(CLUSTER NODE "data '/srv/x", "gramme.conf:4: a value that starts with a quote must end with one");
+    refuse_for(CLUSTER NODE "data ':x'", "needs double quotes");
     refuse(CLUSTER NODE "data ~/x",
            "gramme.conf:4: data begins with '~', which only a shell expands; write the full path, not '~/x'");
     refuse(CLUSTER NODE "data /srv/caf\xe9", "gramme.conf:4: data is not valid UTF-8; save the file as UTF-8, or "
                                              "create the folder first if its name really has these bytes");
 }
 
-/* A node that ran with such a line finds its data again. */
+/* Earlier releases used such a folder, so the line must not lead to another one, and there must be a way to name it. */
 static void test_a_folder_that_is_there(void **state) {
     (void)state;
     static const char curly[] = "\xe2\x80\x9cx\xe2\x80\x9d";
@@ -218,47 +266,41 @@ static void test_a_folder_that_is_there(void **state) {
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
         char text[1024];
         assert_int_equal(mkdir(names[i], 0700), 0);
+        char path[64];
         snprintf(text, sizeof(text), CLUSTER NODE "data %s\n" MEMBER, names[i]);
-        means(text, "data", names[i]);
+        if (strcmp(names[i], "caf\xe9") == 0) {
+            means(text, "data", names[i]);
+        } else {
+            refuse_for(text, "gramme.conf:4: ");
+        }
+        snprintf(path, sizeof(path), "./%s", names[i]);
+        snprintf(text, sizeof(text), CLUSTER NODE "data \"%s\"\n" MEMBER, path);
+        means(text, "data", path);
         assert_int_equal(rmdir(names[i]), 0);
     }
     assert_int_equal(chdir(before), 0);
     assert_int_equal(rmdir(folder), 0);
 }
 
-#define DOUBT " is surrounded by quotes or special spaces that would become part of it; write "
-
-/* All nodes have the same prefixes and zones: what is no part of a name is not silently taken for one, nor away from
- * the name of a cluster that was founded with it. */
+/* All nodes have the same prefixes and zones, so quotes are neither added to them nor taken away silently. */
 static void test_names_of_the_cluster(void **state) {
     (void)state;
-    refuse(HEAD "keyspace 'cart:' conflict lww\n" MEMBER,
-           "gramme.conf:5: the prefix of a keyspace" DOUBT "\"cart:\" to leave them out, or \"'cart:'\" to keep them");
-    refuse(HEAD "member " ID1 " 'rack1' 1 127.0.0.1:7001 127.0.0.1:17001\n",
-           "gramme.conf:5: the zone of a member" DOUBT "\"rack1\" to leave them out, or \"'rack1'\" to keep them");
-    refuse(HEAD "keyspace caf\xe9: conflict lww\n" MEMBER,
-           "gramme.conf:5: the prefix of a keyspace is not valid UTF-8; save the file as UTF-8, or put the value in "
-           "double quotes if these bytes are intended");
-    char folder[] = "/tmp/gramme-founded-XXXXXX";
-    char file[sizeof(folder) + 8];
-    char text[1024];
-    assert_non_null(mkdtemp(folder));
-    snprintf(file, sizeof(file), "%s/CURRENT", folder);
-    FILE *made = fopen(file, "w");
-    assert_non_null(made);
-    fclose(made);
-    snprintf(text, sizeof(text),
-             CLUSTER NODE "data %s\nkeyspace 'cart:' conflict lww\nkeyspace caf\xe9: conflict lww\n"
-                          "member " ID1 " 'rack1' 1 127.0.0.1:7001 127.0.0.1:17001\n",
-             folder);
-    struct config config = parse_bytes(view_of_string(text));
+    refuse_for(HEAD "keyspace 'cart:' conflict lww", "gramme.conf:5: the prefix of a keyspace is in single quotes");
+    refuse_for(HEAD "keyspace =cart: conflict lww", "gramme.conf:5: the prefix of a keyspace starts with '='");
+    refuse_for(HEAD "member " ID1 " 'rack1' 1 a:1 a:2", "gramme.conf:5: the zone of a member is in single quotes");
+    refuse_for(HEAD "keyspace caf\xe9: conflict lww", "gramme.conf:5: this line is not valid UTF-8");
+    refuse_for(HEAD "keyspace = \"cart: conflict lww\"", "put only the prefix in quotes");
+    refuse_for(HEAD "keyspace lock:* consistency linearizable", "gramme.conf:5: a prefix is not a pattern");
+    refuse_for(HEAD "keyspace \"user:*:cart\" conflict lww", "gramme.conf:5: a prefix is not a pattern");
+    refuse_for(HEAD "keyspace @dynamodb-tables home-region a", "can only be changed with GRAMME.KEYSPACE SET");
+    struct config config =
+        parse_bytes(VIEW(HEAD "keyspace \"'cart:'\" conflict lww\nkeyspace \"caf\xe9:\" conflict lww\n"
+                              "member " ID1 " \"'rack1'\" 1 127.0.0.1:7001 127.0.0.1:17001\n"));
     assert_int_equal(keyspace_of_key(&config.keyspaces, VIEW("'cart:'1"))->conflict, CONFLICT_LWW);
     assert_int_equal(keyspace_of_key(&config.keyspaces, VIEW("cart:1"))->conflict, CONFLICT_SIBLINGS);
     assert_int_equal(keyspace_of_key(&config.keyspaces, VIEW("caf\xe9:1"))->conflict, CONFLICT_LWW);
     assert_string_equal(config.members[0].zone, "'rack1'");
     config_release(&config);
-    unlink(file);
-    rmdir(folder);
 }
 
 /* --- Files ---------------------------------------------------------------------------------------------------------
@@ -305,11 +347,12 @@ static void test_encodings(void **state) {
         memcpy(bytes, big ? "\xfe\xff" : "\xff\xfe", 2);
         size_t size = to_utf16(ordinary, big, bytes + 2);
         check_ordinary(view_of(bytes, size + 2));
-        check_ordinary(view_of(bytes + 2, size)); /* no mark */
         struct config config;
         struct config_error error;
         assert_false(config_parse(view_of(bytes, size + 1), "gramme.conf", &config, &error));
-        assert_string_equal(error.text, "gramme.conf: the file is in UTF-32 or damaged UTF-16; save it as UTF-8");
+        assert_non_null(strstr(error.text, "gramme.conf: the file is damaged"));
+        assert_false(config_parse(view_of(bytes + 2, size), "gramme.conf", &config, &error));
+        assert_non_null(strstr(error.text, "UTF-16 without a byte order mark; save it as UTF-8"));
     }
 }
 
@@ -339,6 +382,8 @@ int main(void) {
         cmocka_unit_test(test_every_setting_in_capitals),
         cmocka_unit_test(test_quantities),
         cmocka_unit_test(test_names_and_values),
+        cmocka_unit_test(test_ambiguous_words_are_refused),
+        cmocka_unit_test(test_a_word_too_many_is_refused),
         cmocka_unit_test(test_lines_of_several_words),
         cmocka_unit_test(test_a_new_folder),
         cmocka_unit_test(test_a_folder_that_is_there),

@@ -8,6 +8,8 @@
 
 #include <cmocka.h>
 
+#include <stdio.h>
+
 #define NODE    "00000000000000000000000000000001"
 #define CLUSTER "000102030405060708090a0b0c0d0e0f"
 #define HEAD                                                                                                           \
@@ -61,14 +63,52 @@ static void test_passwords(void **state) {
                                                           "resetchannels -@all +ping\n");
 }
 
+static void test_forms_of_a_password(void **state) {
+    (void)state;
+    static const char *const cases[][2] = {
+        {"requirepass = secret", ">secret"},       {"requirepass: secret # it's long", ">secret"},
+        {"RequirePass=secret", ">secret"},         {"requirepass = \"my secret\"", ">my secret"},
+        {"requirepass #secret", ">#secret"},       {"requirepass a\\n`b=c:", ">a\\n`b=c:"},
+        {"requirepass \"'secret'\"", ">'secret'"}, {"requirepass \"=\"", ">="},
+        {"requirepass caf\xe9", ">caf\xe9"},       {"user = joe on \">it's me\"", ">it's me"},
+        {"user: joe on '>a \"b\"'", ">a \"b\""},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct config config;
+        struct config_error error = {""};
+        char text[512];
+        snprintf(text, sizeof(text), HEAD "%s", cases[i][0]);
+        if (!config_parse(view_of_string(text), "f", &config, &error)) {
+            fail_msg("%s: %s", cases[i][0], error.text);
+        }
+        const struct view rules = buffer_view(buffer_size(&config.users) > 0 ? &config.users : &config.password);
+        assert_true(view_ends_with(rules, view_of_string(cases[i][1])));
+        config_release(&config);
+    }
+}
+
+static void test_a_rate_limit(void **state) {
+    (void)state;
+    expect_table("user joe ratelimit:50",
+                 "user default on nopass ~* &* +@all\nuser joe off ratelimit:50 resetchannels -@all\n");
+}
+
 static void test_what_is_wrong(void **state) {
     (void)state;
     expect_error("user", "f:7: expected 'user NAME [rule ...]', for example: user alice on >password ~cart:* +@read");
-    expect_error("user joe +nosuch", "f:7: user joe: '+nosuch': Unknown command or category name in ACL");
-    expect_error("user joe #12",
-                 "f:7: user joe: '#12': The password hash must be exactly 64 characters and contain only "
-                 "lowercase hexadecimal characters");
-    expect_error("user joe\nuser joe", "f:8: user 'joe' is defined twice");
+    expect_error("user >secret on",
+                 "f:7: expected 'user NAME [rule ...]', for example: user alice on >password ~cart:* +@read");
+    expect_error("user joe on +nosuch", "f:7: rule 2 after the user's name: Unknown command or category name in ACL");
+    expect_error("user joe #12", "f:7: rule 1 after the user's name: The password hash must be exactly 64 characters "
+                                 "and contain only lowercase hexadecimal characters");
+    expect_error("user joe > ~secret",
+                 "f:7: a password must follow its '>' without a space; write \">\" for an empty one");
+    expect_error("user joe\nuser joe", "f:8: this user is defined twice");
+    expect_error("requirepass 'secret'", "f:7: the password is in single quotes, which earlier releases took as part "
+                                         "of it; write \"...\" to leave them out, or \"'...'\" to keep them");
+    expect_error("requirepass =secret",
+                 "f:7: the password starts with '='; put a space after the '=', or the value in double quotes");
+    expect_error("requirepass = # none", "f:7: requirepass needs a password");
     expect_error("requirepass", "f:7: requirepass needs a password");
     expect_error("requirepass a\nrequirepass b", "f:8: 'requirepass' is set twice");
 }
@@ -76,6 +116,8 @@ static void test_what_is_wrong(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_passwords),
+        cmocka_unit_test(test_forms_of_a_password),
+        cmocka_unit_test(test_a_rate_limit),
         cmocka_unit_test(test_what_is_wrong),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
