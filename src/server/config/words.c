@@ -44,6 +44,18 @@ static const char *check_unquoted(struct view word) {
     return problem;
 }
 
+/* Between plain quotes, a typographic one in front of a comment was meant to end the value. */
+static bool ends_before_comment(struct view text) {
+    bool follows_quote = false;
+    bool follows_gap = false;
+    for (size_t size = 0; text.size > 0 && !(follows_gap && text.data[0] == '#'); text = view_from(text, size)) {
+        const bool is_quote = check_character(text, &size) == typographic_quote || text.data[0] == '`';
+        follows_gap = (follows_quote || follows_gap) && blank_size(text) > 0;
+        follows_quote = is_quote;
+    }
+    return text.size > 0;
+}
+
 /* `*rest` is not empty. One of `separators` also ends the word. */
 static const char *take_word(struct view *rest, const char *separators, struct word *ret_word) {
     if (!starts_with_any(*rest, "\"'")) {
@@ -63,7 +75,7 @@ static const char *take_word(struct view *rest, const char *separators, struct w
     if (quote == '"' ? view_find(text, '\\') < text.size : view_ends_with(text, VIEW("\\"))) {
         return backslash;
     }
-    if (text.size == inside.size) {
+    if (text.size == inside.size || ends_before_comment(text)) {
         return open_quote;
     }
     *rest = view_from(inside, text.size + 1);

@@ -32,7 +32,7 @@ def cluster_of_one(**settings):
 
 
 def test_a_password_that_everybody_can_read():
-    for name, rules in (("requirepass", "'a long one'"), ("user", "shop on >its-password ~* +@all")):
+    for name, rules in (("requirepass", '"a long one"'), ("user", "shop on >its-password ~* +@all")):
         with cluster_of_one(**{name: rules}) as cluster:
             node = cluster.nodes[0]
             (file, (mode, command)), = warnings(cluster).items()

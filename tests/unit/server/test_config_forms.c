@@ -246,6 +246,7 @@ static void test_a_new_folder(void **state) {
     FOLDER("data \"/srv/caf\xc3\xa9" NBSP "1\"", "/srv/caf\xc3\xa9" NBSP "1");
     FOLDER("data \"'/srv/x'\"", "'/srv/x'");
     refuse_for(CLUSTER NODE "data ':x'", "needs double quotes");
+    refuse_for(CLUSTER NODE "data = \"/x\xe2\x80\x9d # on the 3.5\"", "must end with the same quote");
     refuse(CLUSTER NODE "data ~/x",
            "gramme.conf:4: data begins with '~', which only a shell expands; write the full path, not '~/x'");
     refuse(CLUSTER NODE "data /srv/caf\xe9", "gramme.conf:4: data is not valid UTF-8; save the file as UTF-8, or "

@@ -81,7 +81,8 @@ static void a_path_is_read_back_as_it_was_written(void **state) {
             assert_string_equal(config.data, written);
             config_release(&config);
         } else {
-            assert_non_null(strpbrk(written, "\"\\"));
+            assert_true(strpbrk(written, "\"\\") != NULL ||
+                        (strpbrk(written, "`\x9c") != NULL && strchr(written, '#') != NULL));
             assert_true(view_ends_with(buffer_view(&text), VIEW("data \n")));
         }
     }
