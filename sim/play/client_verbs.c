@@ -176,14 +176,16 @@ static void ask(struct player *player, struct play_client client, struct view co
 
 /* ---- verbs ---- */
 
-/* The target is "NAME", or "NAME from FIELD" for a string in a JSON reply. */
+/* The target is "NAME", or "NAME from FIELD" for a string or a number in a JSON reply. */
 static void keep_reply(struct player *player, struct view target, struct view reply) {
     const struct view name = play_take_until(&target, " from ");
     if (target.size > 0) {
         char start[64];
-        (void)snprintf(start, sizeof(start), "\"%.*s\":\"", VIEW_PRINTF(target));
+        (void)snprintf(start, sizeof(start), "\"%.*s\":", VIEW_PRINTF(target));
         (void)play_take_until(&reply, start);
-        reply = view_slice(reply, 0, view_find(reply, '"'));
+        const bool is_string = view_starts_with(reply, VIEW("\""));
+        reply = is_string ? view_from(reply, 1) : view_slice(reply, 0, view_find(reply, '}'));
+        reply = view_slice(reply, 0, view_find(reply, is_string ? '"' : ','));
     }
     play_set_variable(player, name, reply);
 }

@@ -32,6 +32,7 @@
 #include "members/witness.h"
 #include "queries/publish.h"
 #include "regions/shipping.h"
+#include "repair/copy_estimate.h"
 #include "repair/exchange.h"
 #include "repair/fence.h"
 #include "repair/filling.h"
@@ -100,6 +101,8 @@ static const struct message_route routes[UINT8_MAX + 1] = {
     [MESSAGE_CATCH_UP_ANSWER] = {.of_several = catch_ups_receive},
     [MESSAGE_FILL] = {.of_one = filling_on_fill},
     [MESSAGE_PARCEL] = {.of_one = filling_on_parcel},
+    [MESSAGE_MEASURE] = {.of_one = copy_estimate_on_measure},
+    [MESSAGE_RANGE_SIZE] = {.of_one = copy_estimate_on_size},
     [MESSAGE_REPLICA_STATES] = {.of_several = recovery_receive},
     [MESSAGE_PARTITIONS_LOST] = {.of_several = recovery_receive},
     [MESSAGE_MAJORITY_NEWS] = {.of_several = recovery_receive},

@@ -11,6 +11,7 @@
 #include "members/cluster_version.h"
 #include "members/keyspace_switch.h"
 #include "queues/woken_clients.h"
+#include "repair/copy_estimate.h"
 #include "repair/equalizing.h"
 #include "replica/change_times.h"
 #include "routing/delegation.h"
@@ -229,6 +230,7 @@ static void allocate_data_modules(struct shard *shard) {
     ALLOCATE(unsynced_batches);
     ALLOCATE(node_sweep);
     ALLOCATE(filling);
+    ALLOCATE(copy_estimate);
     ALLOCATE(farewell);
     ALLOCATE(moves);
     ALLOCATE(recovery);
@@ -411,6 +413,7 @@ struct shard *shard_new(const struct shard_options *options, struct moment momen
     informed_init(shard);
     exchange_init(shard);
     filling_init(shard);
+    copy_estimate_init(shard);
     advance_init(shard);
     moves_init(shard);
     farewell_init(shard);

@@ -38,6 +38,7 @@
 #include "members/witness.h"
 #include "queues/item_leases.h"
 #include "regions/shipping.h"
+#include "repair/copy_estimate.h"
 #include "repair/exchange.h"
 #include "repair/farewell.h"
 #include "repair/fence.h"
@@ -111,6 +112,7 @@ void shard_beat(struct shard *shard, struct alarm *alarm) {
     hints_beat(shard);
     trees_beat(shard);
     filling_beat(shard);
+    copy_estimate_tick(shard);
     recovery_beat(shard); /* first, so that peers hear of a loss before the next comparison */
     tick_leaders(shard);
     exchange_beat(shard);

@@ -3,6 +3,32 @@
 #include "base/limits.h"
 #include "wire/message.h"
 
+void message_encode_measure(struct buffer *buffer, struct partition range) {
+    size_t begun = frame_begin(buffer, MESSAGE_MEASURE);
+    write_u16(buffer, range.value);
+    frame_end(buffer, begun);
+}
+
+bool message_decode_measure(struct view body, struct partition *ret_range) {
+    struct reader reader = reader_of(body);
+    ret_range->value = read_u16(&reader);
+    return reader_finished(&reader);
+}
+
+void message_encode_size(struct buffer *buffer, const struct message_size *message) {
+    size_t begun = frame_begin(buffer, MESSAGE_RANGE_SIZE);
+    write_u16(buffer, message->range.value);
+    write_varint(buffer, message->bytes);
+    frame_end(buffer, begun);
+}
+
+bool message_decode_size(struct view body, struct message_size *ret_message) {
+    struct reader reader = reader_of(body);
+    ret_message->range.value = read_u16(&reader);
+    ret_message->bytes = read_varint(&reader);
+    return reader_finished(&reader);
+}
+
 void message_encode_fill(struct buffer *buffer, const struct message_fill *message) {
     size_t begun = frame_begin(buffer, MESSAGE_FILL);
     write_u16(buffer, message->partition.value);

@@ -7,8 +7,10 @@
 #include "base/identity.h"
 
 enum filling_message_kind {
-    MESSAGE_FILL = 92,   /* send me what you have from this place on */
-    MESSAGE_PARCEL = 93, /* some of it */
+    MESSAGE_MEASURE = 90,    /* u16 range: how large is it? (repair/copy_estimate.h) */
+    MESSAGE_RANGE_SIZE = 91, /* u16 range, varint bytes */
+    MESSAGE_FILL = 92,       /* send me what you have from this place on */
+    MESSAGE_PARCEL = 93,     /* some of it */
 };
 
 /* `partition` can also name the range of a partition's tree nodes, whose records are sent as they are. */
@@ -34,6 +36,16 @@ struct parcel_object {
     struct view key;
     struct view object; /* canonical encoding */
 };
+
+struct message_size {
+    struct partition range;
+    uint64_t bytes; /* an estimate */
+};
+
+void message_encode_measure(struct buffer *buffer, struct partition range);
+bool message_decode_measure(struct view body, struct partition *ret_range);
+void message_encode_size(struct buffer *buffer, const struct message_size *message);
+bool message_decode_size(struct view body, struct message_size *ret_message);
 
 void message_encode_fill(struct buffer *buffer, const struct message_fill *message);
 bool message_decode_fill(struct view body, struct message_fill *ret_message);

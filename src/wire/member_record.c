@@ -43,7 +43,21 @@ enum record_tag {
     RECORD_IS_BEHIND = 4,
     RECORD_TABLE_LOSSES = 7,
     RECORD_REGION_LOSSES = 8,
+    RECORD_SHARES_LEFT = 11,
+    RECORD_COPY_MS = 12,
 };
+
+/* Only operators look at these, so a record that would be too long leaves them out. */
+static void write_progress(struct buffer *buffer, const struct message_report *report, size_t record_start) {
+    const size_t field_start = buffer_size(buffer);
+    if (report->shares_left != 0 || report->copy_ms != 0) {
+        tagged_write_number(buffer, RECORD_SHARES_LEFT, report->shares_left);
+        tagged_write_number(buffer, RECORD_COPY_MS, report->copy_ms);
+    }
+    if (buffer_size(buffer) - record_start > GOSSIP_PAYLOAD_BYTES_MOST) {
+        buffer_truncate(buffer, field_start);
+    }
+}
 
 /* Without the field, the latest lost majority affects all tables. That is always safe, so a record with very long
  * addresses and a full health report leaves the field out. */
@@ -92,8 +106,8 @@ void member_record_encode(struct buffer *buffer, const struct member_record *rec
     write_addresses(buffer, &record->addresses);
     write_varint(buffer, record->condition.troubles);
     bool has_majorities = record->condition.majority_loss.found_ms != 0 || record->condition.is_catching_up;
-    bool has_health = has_majorities || report->copied_mib != 0 || record->condition.is_behind ||
-                      !region_losses_is_empty(&record->condition.region_losses) ||
+    bool has_health = has_majorities || report->copied_mib != 0 || report->shares_left != 0 || report->copy_ms != 0 ||
+                      record->condition.is_behind || !region_losses_is_empty(&record->condition.region_losses) ||
                       !health_report_is_empty(&record->health);
     if (has_health || record->condition.hints != 0 || record->condition.loss.found_ms != 0) {
         write_varint(buffer, record->condition.hints);
@@ -117,6 +131,7 @@ void member_record_encode(struct buffer *buffer, const struct member_record *rec
     }
     write_region_losses(buffer, &record->condition.region_losses, start);
     write_table_losses(buffer, &record->condition, start);
+    write_progress(buffer, report, start);
 }
 
 static void read_condition(struct reader *reader, struct member_record *record) {
@@ -136,6 +151,8 @@ static void read_condition(struct reader *reader, struct member_record *record) 
             condition->region_losses = region_losses_decode(tagged_value(fields, RECORD_REGION_LOSSES));
             condition->is_catching_up = tagged_number(fields, RECORD_IS_CATCHING_UP) != 0;
             record->report.copied_mib = (uint32_t)tagged_number(fields, RECORD_COPIED_MIB);
+            record->report.shares_left = (uint32_t)tagged_number(fields, RECORD_SHARES_LEFT);
+            record->report.copy_ms = (uint32_t)tagged_number(fields, RECORD_COPY_MS);
             condition->is_behind = tagged_number(fields, RECORD_IS_BEHIND) != 0;
         }
     }

@@ -16,6 +16,9 @@ struct message_membership {
     struct view events; /* membership_encode() */
 };
 
+/* The replicas that have work to do for one partition divide these shares, so their sum counts the partition once. */
+enum { SHARES_PER_PARTITION = 420 };
+
 /* Versions: of each, that the sender has come so far. */
 struct message_report {
     uint64_t run;
@@ -26,6 +29,8 @@ struct message_report {
     uint32_t former;      /* partitions of which that is not so */
     uint64_t copied_mib;  /* that its bootstrap has received in this phase */
     uint64_t all_drained; /* within a node, from its first shard: every awaited member has */
+    uint32_t shares_left; /* of the partitions that it has to fill or to hand off */
+    uint32_t copy_ms;     /* that its bootstrap will still take; 0: none, or unknown */
 };
 
 void message_encode_membership(struct buffer *buffer, const struct message_membership *message);

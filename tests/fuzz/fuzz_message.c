@@ -650,6 +650,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         check_demand(body);
     } else if (kind == MESSAGE_PARCEL) {
         check_parcel(body);
+    } else if (kind == MESSAGE_MEASURE) {
+        (void)message_decode_measure(body, &(struct partition){0});
+    } else if (kind == MESSAGE_RANGE_SIZE) {
+        (void)message_decode_size(body, &(struct message_size){0});
     } else if (kind == MESSAGE_FILL) {
         (void)message_decode_fill(body, &(struct message_fill){0});
     } else if (kind >= MESSAGE_ROOTS && kind <= MESSAGE_ALL_SAME) {

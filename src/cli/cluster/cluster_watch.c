@@ -1,4 +1,5 @@
 #include "cli/cluster/cluster_call.h"
+#include "base/numbers.h"
 #include "cli/units.h"
 #include "server/clock.h"
 
@@ -9,10 +10,9 @@
 
 enum { LOOK_EACH_MS = 200, PATIENCE_MS = 15000, BAR_WIDTH = 30, LINE_SIZE = 420, SHORT_ID = 8 };
 
-/* Of the members that have copied anything in this phase. */
+/* Of all members, in this phase. */
 struct progress {
     int64_t at_ms;
-    uint64_t left; /* partitions */
     uint64_t copied_bytes;
 };
 
@@ -23,9 +23,10 @@ struct watching {
     int64_t began_ms;
     uint64_t version; /* of what was seen last */
     struct progress first, latest;
-    char speed[LINE_SIZE / 3];
-    json_t *most; /* the full length of each member's bar, by id: the most partitions that it had left */
-    size_t drawn; /* lines, on a terminal */
+    char rate[LINE_SIZE / 5];
+    char speed[LINE_SIZE / 3]; /* the rate and the time left */
+    json_t *most;              /* the full length of each member's bar, by id: the most partitions that it had left */
+    size_t drawn;              /* lines, on a terminal */
     char last[LINE_SIZE];
 };
 
@@ -35,33 +36,30 @@ static uint64_t left_of(const json_t *member) {
 }
 
 static uint64_t left_of_all(const struct watching *watching) {
-    uint64_t left = 0;
-    FOR_EACH(member, cluster_list(watching->state, "members")) {
-        left += left_of(member);
-    }
-    return left;
+    return cluster_number(watching->state->status, "partitions-left");
 }
 
-/* The rate and the estimate are averages since the first bytes that were seen. They change only with the progress. */
+/* The rate is the average since the first bytes that were seen. The nodes estimate the time left themselves. */
 static void measure(struct watching *watching) {
     struct progress now = {.at_ms = clock_now_ms()};
     const struct progress *first = &watching->first;
     FOR_EACH(member, cluster_list(watching->state, "members")) {
-        now.left += cluster_number(member, "copied-bytes") > 0 ? left_of(member) : 0;
         now.copied_bytes += cluster_number(member, "copied-bytes");
     }
-    if (first->copied_bytes == 0 || now.copied_bytes < watching->latest.copied_bytes || now.left > first->left) {
+    if (first->copied_bytes == 0 || now.copied_bytes < watching->latest.copied_bytes) {
         watching->first = now;
-        watching->speed[0] = '\0';
+        watching->rate[0] = '\0';
     } else if (now.copied_bytes > watching->latest.copied_bytes) {
         const uint64_t took_ms = (uint64_t)(now.at_ms - first->at_ms) + 1;
-        const uint64_t done = first->left - now.left;
-        (void)snprintf(
-            watching->speed, sizeof(watching->speed), "; %s copied at %s/s%s%s", units_of_bytes(now.copied_bytes).text,
-            units_of_bytes((now.copied_bytes - first->copied_bytes) * 1000 / took_ms).text,
-            done == 0 ? "" : ", done in about ", done == 0 ? "" : units_of_ms(took_ms * now.left / done).text);
+        (void)snprintf(watching->rate, sizeof(watching->rate), "; %s copied at %s/s",
+                       units_of_bytes(now.copied_bytes).text,
+                       units_of_bytes((now.copied_bytes - first->copied_bytes) * 1000 / took_ms).text);
     }
     watching->latest = now;
+    const uint64_t ms_left = cluster_number(watching->state->status, "copy-ms-left");
+    (void)snprintf(watching->speed, sizeof(watching->speed), "%s%s%s", watching->rate,
+                   ms_left == 0 ? "" : ", done in about ",
+                   ms_left == 0 ? "" : units_of_ms(max_u64(ms_left, 1000)).text);
 }
 
 static const char *meaning_of(const char *phase) {
@@ -155,11 +153,13 @@ static void print_line(struct watching *watching) {
 }
 
 static void print_json(struct watching *watching) {
-    json_t *value = json_pack(
-        "{s:I, s:s, s:b, s:I, s:I, s:s}", "version", (json_int_t)cluster_number(watching->state->status, "version"),
-        "phase", cluster_text(watching->state->status, "phase"), "settled",
-        cluster_is(watching->state->status, "settled"), "left", (json_int_t)left_of_all(watching), "copied-bytes",
-        (json_int_t)watching->latest.copied_bytes, "waits-for", cluster_text(watching->state->status, "waits-for"));
+    json_t *value = json_pack("{s:I, s:s, s:b, s:I, s:I, s:I, s:s}", "version",
+                              (json_int_t)cluster_number(watching->state->status, "version"), "phase",
+                              cluster_text(watching->state->status, "phase"), "settled",
+                              cluster_is(watching->state->status, "settled"), "left", (json_int_t)left_of_all(watching),
+                              "copied-bytes", (json_int_t)watching->latest.copied_bytes, "copy-ms-left",
+                              (json_int_t)cluster_number(watching->state->status, "copy-ms-left"), "waits-for",
+                              cluster_text(watching->state->status, "waits-for"));
     char *line = json_dumps(value, JSON_COMPACT);
     if (line != NULL && strncmp(line, watching->last, sizeof(watching->last)) != 0) {
         (void)snprintf(watching->last, sizeof(watching->last), "%s", line);

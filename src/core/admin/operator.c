@@ -288,6 +288,9 @@ static void describe(const struct shard *shard, bool names_clients, struct buffe
     if (ring_phase(shard->ring) != RING_REST && advance_waits_for(shard, &waited)) {
         add_id(json, "waits-for", ring_member(shard->ring, waited)->id);
     }
+    const struct move_progress progress = advance_progress(shard);
+    json_number(json, VIEW("partitions-left"), progress.partitions_left);
+    json_number(json, VIEW("copy-ms-left"), progress.copy_ms);
     add_id(json, "self", ring_member(shard->ring, shard->self)->id);
     add_stop_verdict(shard, json);
     add_staged(shard, json);

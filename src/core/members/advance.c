@@ -47,6 +47,8 @@ static struct message_report report_of_node(const struct shard *shard) {
         report.to_fill += of->to_fill;
         report.former += of->former;
         report.copied_mib += of->copied_mib;
+        report.shares_left += of->shares_left;
+        report.copy_ms = (uint32_t)max_u64(report.copy_ms, of->copy_ms);
     }
     report.drained = min_u64(report.drained, roster_durable(shard));
     report.clean = min_u64(report.clean, shard->roster->cleaned);
@@ -219,4 +221,21 @@ bool advance_waits_for(const struct shard *shard, struct member_index *ret_membe
         }
     }
     return is_found;
+}
+
+/* A replica that stays has no share in a partition with a new replica, so its own count is the lower bound. */
+struct move_progress advance_progress(const struct shard *shard) {
+    struct move_progress progress = {0};
+    uint64_t shares = 0;
+    for (uint16_t index = 0; shard_is_first(shard) && index < ring_member_count(shard->ring); index++) {
+        const struct message_report *of = &shard->advance->of[index];
+        if (ring_phase(shard->ring) != RING_REST && ring_is_awaited(shard->ring, (struct member_index){index})) {
+            shares += of->shares_left;
+            progress.partitions_left = max_u64(progress.partitions_left, (uint64_t)of->to_fill + of->former);
+            progress.copy_ms = max_u64(progress.copy_ms, of->copy_ms);
+        }
+    }
+    const uint64_t shared = (shares + SHARES_PER_PARTITION - 1) / SHARES_PER_PARTITION;
+    progress.partitions_left = min_u64(max_u64(progress.partitions_left, shared), ring_partition_count(shard->ring));
+    return progress;
 }

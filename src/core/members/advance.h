@@ -46,4 +46,12 @@ uint64_t advance_clean_of_node(const struct shard *shard);
 /* First shard: the awaited member that the present phase waits for; false when it waits for none. */
 bool advance_waits_for(const struct shard *shard, struct member_index *ret_member);
 
+struct move_progress {
+    uint64_t partitions_left; /* in the present phase; each counts once, however many replicas it has */
+    uint64_t copy_ms;         /* until the slowest shard of any member has its data; 0: none, or unknown */
+};
+
+/* First shard. */
+struct move_progress advance_progress(const struct shard *shard);
+
 #endif

@@ -51,14 +51,18 @@ void filling_adopt(struct shard *shard) {
     }
 }
 
-bool filling_is_pulling(const struct shard *shard, struct partition partition) {
+const struct pull *filling_pull_of(const struct shard *shard, struct partition partition) {
     for (uint32_t index = 0; index < FILLING_PULLS; index++) {
         const struct pull *pull = &shard->filling->pulls[index];
         if (pull->state != PULL_IDLE && pull->ingestion.partition.value == partition.value) {
-            return true;
+            return pull;
         }
     }
-    return false;
+    return NULL;
+}
+
+bool filling_is_pulling(const struct shard *shard, struct partition partition) {
+    return filling_pull_of(shard, partition) != NULL;
 }
 
 bool filling_is_wanted(const struct shard *shard, struct partition partition) {
@@ -106,7 +110,7 @@ bool filling_begin_from(struct shard *shard, struct partition partition, struct 
 /* ---- pulling ---- */
 
 /* Whoever is named; or, of the owners that reads ask, the first in reach, another one for each partition. */
-static bool choose_source(const struct shard *shard, struct partition partition, struct member_index *ret_source) {
+bool filling_choose_source(const struct shard *shard, struct partition partition, struct member_index *ret_source) {
     const struct member_index *list = ring_preference(shard->ring, partition);
     uint32_t owners = ring_replica_count(shard->ring);
     struct member_index named = shard->filling->partitions[partition.value].source;
@@ -161,7 +165,7 @@ static void pull_next(struct shard *shard, struct pull *pull) {
         if (filled->state != FILLING_WANTED || filling_is_pulling(shard, partition)) {
             continue;
         }
-        if (choose_source(shard, partition, &source)) {
+        if (filling_choose_source(shard, partition, &source)) {
             *pull = (struct pull){.peer = source, .peer_run = peer_of(shard, source)->run, .alarm.ring = advance};
             pull->phase = PULL_NODES;
             ingestion_init(&pull->ingestion, partition, shard_wall(shard), &pull->alarm);
@@ -256,6 +260,8 @@ void filling_on_parcel(struct shard *shard, const struct source *source, struct 
             filling->bytes_received += parcel.list.size;
             filling->debt_bytes += parcel.list.size;
             pull->place = parcel.is_end ? 0 : parcel.place_next;
+            pull->range_bytes = parcel.is_end ? 0 : pull->range_bytes + parcel.list.size;
+            pull->range_batches = parcel.is_end ? 0 : pull->range_batches + 1;
             pull->phase += parcel.is_end ? 1 : 0;
             pull->state = PULL_BUSY;
             const uint64_t rest_ns = load_rest_ns(shard, LOAD_FILLING, shard_clock(shard).ns - begun.ns);
@@ -267,12 +273,11 @@ void filling_on_parcel(struct shard *shard, const struct source *source, struct 
 
 /* ---- at the source, which keeps no state between two batches ---- */
 
-static bool may_serve(const struct shard *shard, const struct fill_request *request) {
-    const struct partition partition = storage_keys_of(request->fill.partition);
-    return request->fill.partition.value <= storage_nodes_of(partition).value &&
-           partition.value < ring_partition_count(shard->ring) && replica_role(shard, partition) == ROLE_HOLDER &&
-           ring_is_owner(shard->ring, partition, shard->self) &&
-           ring_is_holder(shard->ring, partition, request->peer) && peer_is_reachable(shard, request->peer, partition);
+bool filling_may_serve(const struct shard *shard, struct partition range, struct member_index peer) {
+    const struct partition partition = storage_keys_of(range);
+    return range.value <= storage_nodes_of(partition).value && partition.value < ring_partition_count(shard->ring) &&
+           replica_role(shard, partition) == ROLE_HOLDER && ring_is_owner(shard->ring, partition, shard->self) &&
+           ring_is_holder(shard->ring, partition, peer) && peer_is_reachable(shard, peer, partition);
 }
 
 static void send_parcel(struct shard *shard, const struct fill_request *request, const struct scan_page *page) {
@@ -311,7 +316,7 @@ static void send_parcel(struct shard *shard, const struct fill_request *request,
 
 static void on_scanned(struct shard *shard, const struct scan_page *page) {
     struct fill_request *request = (struct fill_request *)(uintptr_t)page->id;
-    if (page->status == STORAGE_FOUND && may_serve(shard, request)) {
+    if (page->status == STORAGE_FOUND && filling_may_serve(shard, request->fill.partition, request->peer)) {
         const struct instant begun = shard_clock(shard);
         send_parcel(shard, request, page);
         shard->filling->batch_ns = (7 * shard->filling->batch_ns + shard_clock(shard).ns - begun.ns) / 8;
@@ -329,7 +334,8 @@ static void serve(struct shard *shard, struct alarm *alarm) {
                                      UINT64_MAX,
                                      PAGES_PER_BATCH * shard->options.scan_records,
                                      FILLING_SCAN_BYTES};
-    if (!may_serve(shard, request) || !scan_begin(shard, &range, on_scanned, (uintptr_t)request)) {
+    if (!filling_may_serve(shard, request->fill.partition, request->peer) ||
+        !scan_begin(shard, &range, on_scanned, (uintptr_t)request)) {
         on_scanned(shard, &(struct scan_page){.id = (uintptr_t)request, .status = STORAGE_ERROR});
     }
 }

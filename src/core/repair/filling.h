@@ -50,7 +50,8 @@ struct pull {
     uint64_t number;
     struct member_index peer;
     uint64_t peer_run;
-    uint64_t place; /* everything below has come */
+    uint64_t place;                      /* everything below has come */
+    uint64_t range_bytes, range_batches; /* that have come below it */
     struct instant asked;
     uint32_t timeouts;
     struct alarm alarm;
@@ -90,6 +91,12 @@ bool filling_is_over(const struct shard *shard, struct partition partition);
 bool filling_is_wanted(const struct shard *shard, struct partition partition);
 /* A pull can outlast the ring that wanted it, until it has stored what it has received. */
 bool filling_is_pulling(const struct shard *shard, struct partition partition);
+/* NULL unless it is pulling. */
+const struct pull *filling_pull_of(const struct shard *shard, struct partition partition);
+/* The replica that a wanted partition would be pulled from now. Returns false if none is reachable. */
+bool filling_choose_source(const struct shard *shard, struct partition partition, struct member_index *ret_source);
+/* Whether the peer may pull from this shard the range of a partition's keys or tree nodes. */
+bool filling_may_serve(const struct shard *shard, struct partition range, struct member_index peer);
 /* Nothing is being filled. */
 static inline bool filling_is_idle(const struct filling *filling) {
     return filling->wanted == 0;

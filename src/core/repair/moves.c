@@ -1,10 +1,12 @@
 #include "repair/moves.h"
 
 #include "base/mutant.h"
+#include "base/numbers.h"
 #include "links/lane.h"
 #include "members/advance.h"
 #include "members/roster.h"
 #include "regions/shipping.h"
+#include "repair/copy_estimate.h"
 #include "repair/exchange.h"
 #include "repair/filling.h"
 #include "replica/hints/hint_count.h"
@@ -30,11 +32,23 @@ static bool is_to_fill(const struct shard *shard, struct partition partition) {
     return false;
 }
 
+/* The replicas of a partition that only the other placement has: those that come in JOINT, and that go in COMMITTED. */
+static uint32_t count_changing(const struct shard *shard, struct partition partition) {
+    uint32_t count;
+    const struct member_index *others = ring_other_owners(shard->ring, partition, &count);
+    uint32_t changing = 0;
+    for (uint32_t place = 0; place < count; place++) {
+        changing += ring_is_owner(shard->ring, partition, others[place]) ? 0 : 1;
+    }
+    return changing;
+}
+
 void moves_init(struct shard *shard) {
     struct moves *moves = shard->moves;
     uint32_t partitions = ring_partition_count(shard->ring);
     moves->met_with = ARENA_ARRAY(&shard->permanent, uint8_t, partitions);
     moves->is_filled = ARENA_ARRAY(&shard->permanent, bool, partitions);
+    moves->dropped_by = ARENA_ZEROED(&shard->permanent, uint8_t, partitions);
     moves_adopt(shard);
 }
 
@@ -48,7 +62,11 @@ void moves_adopt(struct shard *shard) {
     memset(moves->met_with, 0, partitions);
     memset(moves->is_filled, 0, partitions);
     for (uint32_t index = 0; index < partitions; index++) {
-        moves->to_fill += is_to_fill(shard, (struct partition){(uint16_t)index}) ? 1 : 0;
+        const struct partition partition = {(uint16_t)index};
+        moves->to_fill += is_to_fill(shard, partition) ? 1 : 0;
+        if (ring_phase(shard->ring) == RING_COMMITTED) {
+            moves->dropped_by[index] = (uint8_t)count_changing(shard, partition);
+        }
     }
 }
 
@@ -187,6 +205,38 @@ static bool has_left_all(const struct shard *shard) {
     return replica_former_count(shard) == 0 && shard->replica->former_is_closed && !keeps_hints;
 }
 
+/* The new replicas of a partition divide its shares. If it gets none, those that stay do. */
+static uint32_t shares_left_of(const struct shard *shard, struct partition partition) {
+    _Static_assert(LIMIT_REPLICAS <= 7, "every number of replicas divides SHARES_PER_PARTITION");
+    const struct moves *moves = shard->moves;
+    if (replica_role(shard, partition) == ROLE_FORMER) {
+        return SHARES_PER_PARTITION / (uint32_t)max_u64(moves->dropped_by[partition.value], 1);
+    }
+    if (moves->is_filled[partition.value] || !is_to_fill(shard, partition)) {
+        return 0;
+    }
+    const uint32_t coming = count_changing(shard, partition);
+    if (coming > 0) {
+        return ring_is_owner(shard->ring, partition, shard->self) ? 0 : SHARES_PER_PARTITION / coming;
+    }
+    uint32_t staying;
+    (void)ring_other_owners(shard->ring, partition, &staying);
+    return SHARES_PER_PARTITION / staying;
+}
+
+/* Every replica of a partition has to see it shipped to a new region. */
+static uint32_t shares_left(const struct shard *shard) {
+    if (ring_phase(shard->ring) == RING_REST) {
+        return 0;
+    }
+    const uint32_t replicas = ring_replica_count(shard->ring);
+    uint32_t shares = replicas > 0 ? shipping_partitions_to_fill(shard) * SHARES_PER_PARTITION / replicas : 0;
+    for (struct partition at = {0}; at.value < ring_partition_count(shard->ring); at.value++) {
+        shares += shares_left_of(shard, at);
+    }
+    return shares;
+}
+
 void moves_beat(struct shard *shard, uint64_t oldest) {
     struct moves *moves = shard->moves;
     uint64_t version = roster_version(shard);
@@ -194,6 +244,8 @@ void moves_beat(struct shard *shard, uint64_t oldest) {
     shard->advance->own.to_fill = moves->to_fill - moves->filled + shipping_partitions_to_fill(shard);
     shard->advance->own.copied_mib = shard->filling->bytes_received >> 20;
     shard->advance->own.former = replica_former_count(shard);
+    shard->advance->own.shares_left = shares_left(shard);
+    shard->advance->own.copy_ms = shard->copy_estimate->ms_left;
     if (moves->barrier != 0) {
         return;
     }

@@ -39,6 +39,8 @@ struct moves {
     uint32_t filled;
     uint8_t *met_with; /* bit i: the i-th owner in A, since everybody drained the version */
     bool *is_filled;
+    /* By partition: how many replicas drop it in this move. SETTLING has no old placement that would tell. */
+    uint8_t *dropped_by;
 };
 
 void moves_init(struct shard *shard);

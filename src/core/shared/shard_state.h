@@ -231,6 +231,7 @@ struct shard {
     struct flush_sweep *flush_sweep;
     struct node_sweep *node_sweep;
     struct filling *filling;
+    struct copy_estimate *copy_estimate;
     struct farewell *farewell;
     struct moves *moves;
     struct recovery *recovery;

@@ -19,6 +19,22 @@ static void a_fill_comes_back(void **state) {
     buffer_release(&frames);
 }
 
+static void a_measure_and_its_size_come_back(void **state) {
+    (void)state;
+    struct buffer frames = {0};
+    struct message_size size;
+    message_encode_measure(&frames, (struct partition){700});
+    assert_true(message_decode_measure(body_of(&frames, MESSAGE_MEASURE), &size.range));
+    assert_int_equal(size.range.value, 700);
+    buffer_clear(&frames);
+    message_encode_size(&frames, &(struct message_size){{701}, UINT64_MAX});
+    const struct view body = body_of(&frames, MESSAGE_RANGE_SIZE);
+    assert_true(message_decode_size(body, &size));
+    assert_true(size.range.value == 701 && size.bytes == UINT64_MAX);
+    assert_false(message_decode_size(view_slice(body, 0, body.size - 1), &size));
+    buffer_release(&frames);
+}
+
 struct parcels {
     struct compressor compressor;
     struct buffer list, frames, room;
@@ -112,6 +128,7 @@ static void what_is_no_list_is_refused(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_measure_and_its_size_come_back),
         cmocka_unit_test(a_fill_comes_back),
         cmocka_unit_test_setup_teardown(parcels_come_back_compressed_or_not, set_up, tear_down),
         cmocka_unit_test_setup_teardown(cut_parcels_are_refused, set_up, tear_down),

@@ -39,6 +39,8 @@ static void a_record_comes_back(void **state) {
     write_u8(&bytes, 5); /* a later version has more to say */
     assert_true(member_record_decode(buffer_view(&bytes), &read));
     assert_same(&record, &read);
+    record.report.shares_left = 420;
+    record.report.copy_ms = 90000;
     record.condition.hints = 300;
     record.condition.loss = (struct loss_report){.found_ms = 9000, .acknowledged_ms = 8000};
     record.condition.majority_loss.found_ms = 9000;
@@ -75,7 +77,7 @@ static void the_largest_fits_into_gossip(void **state) {
     (void)state;
     const uint64_t most = UINT64_MAX >> 8;
     struct member_record record = {
-        .report = {UINT64_MAX, most, most, most, 16384, 16384, most, 0},
+        .report = {UINT64_MAX, most, most, most, 16384, 16384, most, 0, UINT32_MAX, UINT32_MAX},
         .condition = {UINT64_MAX, UINT32_MAX, {most, most}, true, {most, most}, .is_catching_up = true}};
     struct member_record read;
     struct buffer bytes = {0};

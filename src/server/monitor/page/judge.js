@@ -13,7 +13,7 @@
  *            'backlog-bytes': number | null, 'bytes-per-second': number | null}} RegionLink null: unknown
  * @typedef {{phase: string, settled: boolean, partitions: number, replicas: number, self: string, members: Member[],
  *            findings: Finding[], 'waits-for'?: string, region?: string, regions?: Region[],
- *            'region-links'?: RegionLink[]}} Cluster
+ *            'region-links'?: RegionLink[], 'partitions-left'?: number, 'copy-ms-left'?: number}} Cluster
  * @typedef {{id: string, verdict: string, since_ms: number, heard_ms?: number, protocol: number}} Verdict
  * @typedef {{name: string, calls: number, failed: number, buckets: number[]}} Command
  * @typedef {{table: string, operation: string, calls: number, failed: number, buckets: number[]}} TableRequests

@@ -176,7 +176,7 @@ const PHASES = /** @type {Record<string, string>} */ ({
 /** @param {State} state */
 function showMove(state) {
     const {cluster} = state;
-    const left = cluster.members.reduce((sum, member) => sum + member['to-fill'] + member.former, 0);
+    const left = cluster['partitions-left'] ?? 0;
     const copied = cluster.members.reduce((sum, member) => sum + member['copied-bytes'], 0);
     const [most, since, before] = known.most.get(cluster.phase) ?? [left, Date.now(), copied];
     if (cluster.phase === 'rest') {
@@ -185,7 +185,7 @@ function showMove(state) {
         known.most.set(cluster.phase, left > most ? [left, Date.now(), copied] : [most, since, before]);
     }
     const done = most === 0 ? 0 : (most - left) / most;
-    const rest_ms = done > 0.02 ? (Date.now() - since) * (1 - done) / done : 0;
+    const rest_ms = cluster['copy-ms-left'] ?? 0;
     const waited = cluster.members.find(({id}) => id === cluster['waits-for']);
     at('move').hidden = cluster.phase === 'rest';
     at('move-progress').setAttribute('value', String(done));
