@@ -247,8 +247,9 @@ static void tell_session(struct front *front, const struct subscription *subscri
     } else if (session->is_running || ((!session->has_more || is_publishing(session)) && !is_in_the_middle(session))) {
         put_in_line(front, session, told);
     } else {
-        /* What an EXEC has collected, such as its own messages, directly follows its reply. */
-        write_told(&session->told, told, subscription->is_tentative ? 0 : session->received_bytes);
+        /* What an EXEC that subscribes has collected, such as its own messages, directly follows its reply. */
+        const bool is_of_exec = is_in_the_middle(session) && session->batch != NULL && session->batch->subscribes;
+        write_told(&session->told, told, is_of_exec || subscription->is_tentative ? 0 : session->received_bytes);
     }
 }
 

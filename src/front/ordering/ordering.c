@@ -86,8 +86,10 @@ bool ordering_admits(struct call *call) {
     struct session *session = call->session;
     struct session_order *order = &session->order;
     if (!is_ordered(call->command)) {
-        /* It may change the database or the protocol, which all reads in flight must share. */
-        order->overlap = order->overlap == OVERLAP_READS ? OVERLAP_NONE : order->overlap;
+        /* It may change the database or the protocol, which all reads in flight must share. And it must not pass for a
+         * PUBLISH that has ended, whose messages go ahead of the commands that wait. */
+        const bool is_over = order->overlap == OVERLAP_MESSAGES && session->in_flight == 0;
+        order->overlap = order->overlap == OVERLAP_READS || is_over ? OVERLAP_NONE : order->overlap;
         return true;
     }
     const enum overlap overlap = ordering_overlap_of(call);
@@ -105,6 +107,7 @@ bool ordering_admits(struct call *call) {
         call->has_to_wait = may_begin_run(order) && run_begin(call);
         order->has_waited = false;
         if (call->has_to_wait) {
+            order->overlap = OVERLAP_NONE;
             return false;
         }
         order->overlap = overlap;
