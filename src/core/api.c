@@ -118,6 +118,18 @@ struct cluster_view core_cluster(const struct shard *shard) {
     return (struct cluster_view){.ring = shard->ring, .self = shard->self, .keyspaces = shard->options.keyspaces};
 }
 
+bool core_reaches_majority(const struct shard *shard) {
+    uint32_t members = 0;
+    uint32_t reachable = 0;
+    for (struct member_index member = {0}; member.value < (uint16_t)ring_member_count(shard->ring); member.value++) {
+        if (ring_is_awaited(shard->ring, member)) {
+            members++;
+            reachable += core_member(shard, member).is_reachable ? 1 : 0;
+        }
+    }
+    return 2 * reachable > members;
+}
+
 struct member_view core_member(const struct shard *shard, struct member_index member) {
     const struct ring *ring = shard->ring;
     const enum verdict verdict = detection_verdict(shard, member).verdict;

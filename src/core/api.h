@@ -365,6 +365,8 @@ struct key_counts {
 
 struct cluster_view core_cluster(const struct shard *shard);
 struct member_view core_member(const struct shard *shard, struct member_index member);
+/* Whether this node can reach more than half of the members, itself included. */
+bool core_reaches_majority(const struct shard *shard);
 /* How many more bytes copies may store on the member's disk (base/copy_space.h). It is UINT64_MAX if the member has no
  * disk, is unreachable, or belongs to a minority with full disks. */
 uint64_t core_copy_room(const struct shard *shard, struct member_index member);

@@ -67,7 +67,8 @@ static const struct section sections[] = {
      .introduction = "These commands apply only to the node that receives them, unless a note says otherwise."},
     {.title = "Server",
      .group = GROUP_SERVER,
-     .introduction = "`INFO`, `CONFIG`, `SLOWLOG`, `LATENCY` and `MONITOR` apply only to the node that receives them. "
+     .introduction = "`INFO`, `MONITOR` and the commands that read settings, statistics or logs describe only the node "
+                     "that receives them. "
                      "Users belong to the whole cluster; see [Security](../operations/security.md)."},
     {.title = "Redis Cluster",
      .group = GROUP_CLUSTER,

@@ -5,7 +5,7 @@ static void finish(struct answer *answer) {
         answer->pending->session->changes_users = false;
     }
     if (answer->result->outcome == OUTCOME_NOQUORUM) {
-        answer_error(answer, VIEW("NOQUORUM a majority of the members is not reachable; nothing was changed"));
+        answer_error(answer, VIEW(ERROR_NO_MAJORITY));
     } else if (answer->result->outcome == OUTCOME_INDOUBT) {
         answer_error(answer,
                      VIEW("INDOUBT the change may or may not have been made, or some reachable members have not "

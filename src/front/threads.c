@@ -1,7 +1,9 @@
 #include "front/threads.h"
 
+#include "base/numbers.h"
 #include "front/clients.h"
 #include "front/commands/blocking.h"
+#include "front/commands/commands.h"
 #include "front/commands/functions.h"
 #include "front/access/denials.h"
 #include "front/monitoring/figures.h"
@@ -30,15 +32,24 @@ void call_ask_threads(struct call *call, const struct pending_kind *kind, struct
     call_ask_threads_with(call, kind, 0, question);
 }
 
+static struct pending *begin(struct call *call, const struct pending_kind *kind, struct view question) {
+    struct pending *pending = pending_begin(call->front, call->session, kind, 1);
+    pending->extra = blob_copy(&call->front->blobs, question);
+    return pending;
+}
+
+static void submit_to_first_thread(struct front *front, struct pending *pending) {
+    const struct operation operation = ask(pending, 0);
+    pending_submit(front, pending, 0, &operation);
+}
+
 void call_ask_threads_with(struct call *call, const struct pending_kind *kind, uint32_t option, struct view question) {
     if (call_must_wait_alone(call)) {
         return;
     }
-    struct pending *pending = pending_begin(call->front, call->session, kind, 1);
+    struct pending *pending = begin(call, kind, question);
     pending->option = option;
-    pending->extra = blob_copy(&call->front->blobs, question);
-    struct operation operation = ask(pending, 0);
-    pending_submit(call->front, pending, 0, &operation);
+    submit_to_first_thread(call->front, pending);
 }
 
 struct operation threads_operation_for_all(struct front *front, uint32_t deadline_ms, struct view question) {
@@ -59,9 +70,30 @@ void call_ask_all_threads(struct call *call, const struct pending_kind *kind, ui
     if (call_must_wait_alone(call)) {
         return;
     }
-    struct pending *pending = pending_begin(call->front, call->session, kind, 1);
-    pending->extra = blob_copy(&call->front->blobs, question);
+    struct pending *pending = begin(call, kind, question);
     threads_submit_to_all(call->front, pending, 0, most_ms, blob_view(&pending->extra));
+}
+
+void call_ask_server(struct call *call, const struct server_kinds *kinds, const struct audit_note *note,
+                     struct view question) {
+    if (call_must_wait_alone(call)) {
+        return;
+    }
+    const bool is_of_region = call_redis_mode(call) != REDIS_MODE_CLUSTER;
+    struct pending *pending = begin(call, is_of_region ? &kinds->of_region : &kinds->of_node, question);
+    if (note != NULL) {
+        audit_begin(call, pending, note);
+    }
+    if (is_of_region) {
+        threads_submit_to_all(call->front, pending, 0, 0, blob_view(&pending->extra));
+    } else {
+        submit_to_first_thread(call->front, pending);
+    }
+}
+
+void call_tell_server(struct call *call, enum thread_question question) {
+    static const struct server_kinds kinds = SERVER_KINDS(threads_finish_ok);
+    call_ask_server(call, &kinds, NULL, view_of(&(uint8_t){(uint8_t)question}, 1));
 }
 
 void threads_gather_all(struct answer *answer) {
@@ -103,6 +135,28 @@ static uint64_t unblock(struct front *front, struct reader *question, const stru
     uint64_t session_id = read_u64(question);
     bool with_error = read_u8(question) != 0;
     return !question->failed && blocking_end(front, session_id, with_error, turn) ? 1 : 0;
+}
+
+/* The question has a duration, because the nodes' clocks have nothing in common. */
+static void pause_clients(struct front *front, struct reader *question) {
+    const uint64_t ms = min_u64(read_u64(question), (UINT64_MAX - front->now.ns) / NS_PER_MS);
+    front->paused_until.ns = front->now.ns + ms * NS_PER_MS;
+    front->pauses_writes_alone = read_u8(question) != 0;
+    front_wake_paused(front);
+}
+
+/* Another node may send any number. */
+static bool change_settings(struct front *front, struct reader *question) {
+    while (reader_left(question) > 0) {
+        const uint8_t setting = read_u8(question);
+        const int64_t number = (int64_t)read_u64(question);
+        if (question->failed || setting >= LATENCY_SETTINGS || number < latency_settings[setting].least ||
+            number > latency_settings[setting].most) {
+            return false;
+        }
+        latency_set(front, setting, number);
+    }
+    return true;
 }
 
 static void reset_statistics(struct front *front) {
@@ -194,10 +248,9 @@ bool front_asked(struct front *front, struct view bytes, struct instant now, str
         sentinel_clients_take_report(front, read_bytes(&question, reader_left(&question)));
         break;
     case THREAD_SETTING:
-        while (reader_left(&question) > 0 && !question.failed) {
-            uint8_t setting = read_u8(&question);
-            latency_set(front, setting, (int64_t)read_u64(&question));
-        }
+        return change_settings(front, &question);
+    case THREAD_REWRITE:
+        config_rewrite_file(front, answer);
         break;
     case THREAD_RESETSTAT:
         reset_statistics(front);
@@ -206,9 +259,7 @@ bool front_asked(struct front *front, struct view bytes, struct instant now, str
         subscriptions_tell(front, &question, answer);
         break;
     case THREAD_PAUSE:
-        front->paused_until.ns = read_u64(&question);
-        front->pauses_writes_alone = read_u8(&question) != 0;
-        front_wake_paused(front);
+        pause_clients(front, &question);
         break;
     case THREAD_FIGURES:
         figures_tell(front, answer);

@@ -4,7 +4,7 @@
 #ifndef GRAMME_FRONT_THREADS_H
 #define GRAMME_FRONT_THREADS_H
 
-#include "front/call.h"
+#include "front/access/audit.h"
 #include "wire/thread_question.h"
 
 /* The session came by the port whose clients know one address: what it asks is answered for the whole cluster. The
@@ -19,6 +19,31 @@ enum redis_mode call_redis_mode(const struct call *call);
 /* The same for call_ask_all_threads(). */
 #define ASKS_ALL_THREADS(own_finish)                                                                                   \
     { .gather = threads_gather_all, .finish = (own_finish), .is_alone = true }
+
+/* The kinds of a command for call_ask_server(). It goes on if its client leaves, so that it is not left half done. */
+struct server_kinds {
+    struct pending_kind of_node;
+    struct pending_kind of_region;
+};
+
+#define SERVER_KINDS(own_finish) SERVER_KINDS_GATHERING(threads_gather, threads_gather_all, own_finish)
+#define SERVER_KINDS_GATHERING(gather_node, gather_region, own_finish)                                                 \
+    {                                                                                                                  \
+        .of_node = {.gather = (gather_node),                                                                           \
+                    .next = threads_next,                                                                              \
+                    .finish = (own_finish),                                                                            \
+                    .is_alone = true,                                                                                  \
+                    .outlives_session = true},                                                                         \
+        .of_region = {.gather = (gather_region), .finish = (own_finish), .is_alone = true, .outlives_session = true},  \
+    }
+
+/* Asks the threads of what the client takes for one server. That is the whole region, because a load balancer or
+ * Sentinel may have sent it to any node. A client of the mode `cluster` asks each node itself, so only this node
+ * answers it. The note may be NULL; otherwise the kinds must call audit_end(). */
+void call_ask_server(struct call *call, const struct server_kinds *kinds, const struct audit_note *note,
+                     struct view question);
+/* Has those threads do what a question without arguments says, and replies OK. */
+void call_tell_server(struct call *call, enum thread_question question);
 
 /* `question` begins with a u8 of enum thread_question. Nothing, when it must wait for others of its session. */
 void call_ask_threads(struct call *call, const struct pending_kind *kind, struct view question);

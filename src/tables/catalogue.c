@@ -184,19 +184,7 @@ bool catalogue_is_elsewhere(const struct shard *core, struct view region) {
 /* A node that has lost its disk starts without the keyspace, and learns of it from the first member that it reaches.
  * Until then it must not report that there are no tables. */
 static bool may_have_missed_keyspace(const struct shard *core) {
-    const struct cluster_view cluster = core_cluster(core);
-    uint32_t members = 0;
-    uint32_t reachable = 0;
-    if (catalogue_exists(core)) {
-        return false;
-    }
-    for (struct member_index member = {0}; member.value < (uint16_t)ring_member_count(cluster.ring); member.value++) {
-        if (ring_is_awaited(cluster.ring, member)) {
-            members++;
-            reachable += core_member(core, member).is_reachable ? 1 : 0;
-        }
-    }
-    return 2 * reachable <= members || core_may_be_among_empty_nodes(core);
+    return !catalogue_exists(core) && (!core_reaches_majority(core) || core_may_be_among_empty_nodes(core));
 }
 
 /* Returns false if it is still unknown whether the keyspace exists. */

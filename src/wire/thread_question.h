@@ -17,7 +17,7 @@ enum thread_question {
     THREAD_EVENTS,     /* latency events */
     THREAD_EVENTS_RESET,
     THREAD_CHANNELS, /* see subscriptions_tell() */
-    THREAD_PAUSE,    /* u64 until when, monotonic ns, u8 whether for writes alone; 0: no longer */
+    THREAD_PAUSE,    /* u64 for how many milliseconds, u8 whether for writes alone */
     THREAD_FIGURES,  /* all that INFO tells of (figures.h) */
     THREAD_TEXT,     /* the text of a script, for SCRIPT LOAD */
     THREAD_NO_TEXTS, /* SCRIPT FLUSH */
@@ -36,8 +36,9 @@ enum thread_question {
     THREAD_MASTER_NAME,    /* what a Sentinel client has asked for (front/sentinel_clients.h) */
     THREAD_BARRIER, /* the shard answers, when the stores have the writes of its intent lists (queries/barriers.h) */
     THREAD_LOADED_TEXTS, /* u32 page; the first shard answers with texts_write_page() */
-    THREAD_USAGE,        /* a report of front/usage/usage.h; only shards of the same node ask these two */
+    THREAD_USAGE,        /* a report of front/usage/usage.h; only shards of the same node ask it */
     THREAD_HOT_KEYS_RESET,
+    THREAD_REWRITE, /* CONFIG REWRITE; the first shard answers "+", or "-" and an error */
 };
 
 /* Reads the next shard's answer. Returns false after the last. */

@@ -249,7 +249,7 @@ ALLOWANCES = {
     "GET": (same_text, "a HyperLogLog is written in its long form here, and keeps no count"),
     "DUMP": (same_dump, "long values are compressed there"),
     "OBJECT": (about_object, "Redis keeps what APPEND and SETRANGE made as `raw`, and a collection in its long form "
-                             "when what was long is gone; it shares small numbers, and remembers reads"),
+                             "when what was long is gone; it shares small numbers"),
 }
 if IS_NEWER:
     ALLOWANCES["GEOPOS"] = (same_coordinates, "Redis 8 writes coordinates with the fewest digits")
@@ -272,6 +272,9 @@ def is_same(command, ours, theirs):
     if isinstance(theirs, harness.ReplyError) and str(ours) != str(theirs) and any(
             re.match(other, str(theirs)) and str(ours).startswith(own) for own, other in REWORDED.items()):
         return leave_out("wordings of errors")
+    if name == "OBJECT" and str(ours).startswith("ERR OBJECT IDLETIME and FREQ are not supported"):
+        # No node sees all reads of a key. Redis answers one of the two, depending on its policy.
+        return isinstance(theirs, int) or "not tracked" in str(theirs)
     if isinstance(theirs, harness.ReplyError) or isinstance(ours, harness.ReplyError):
         # Redis cuts an argument that it quotes at its first zero byte.
         return isinstance(ours, type(theirs)) and str(ours).split("\0")[0] == str(theirs).split("\0")[0]

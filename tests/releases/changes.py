@@ -7,9 +7,14 @@ FROM_0_6 = ("0.6.0",)
 
 # --- Redis ------------------------------------------------------------------------------------------------------------
 
-OF_COMMANDS = []
+OF_COMMANDS = [
+    Change(FROM_0_6, "OBJECT IDLETIME fails, because it ignored reads", r"^OBJECT \['IDLETIME', ", old=r"^\d+$",
+           new="^ERR OBJECT IDLETIME and FREQ are not supported"),
+]
 
 OF_EXAMPLES = [
+    Change(FROM_0_6, "OBJECT IDLETIME fails, because it ignored reads", r"^OBJECT \['idletime', ", old="^int$",
+           new="^ERR OBJECT IDLETIME and FREQ are not supported"),
     Change(FROM_0_6, "a replica of a collection no longer ends with the field has-pages", "^GRAMME.EXPLAIN ",
            check=lambda old, new: old == [*new[:-1], [replica + ["bytes", "int"] for replica in new[-1]]]),
 ]

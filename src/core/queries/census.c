@@ -39,7 +39,9 @@ struct census {
     struct buffer unclear; /* the sized keys that are being read, because their latest copies have gaps */
     struct buffer read;    /* share entries of the keys that have been read */
     bool has_failed_read;
-    bool was_busy;    /* somebody who was asked */
+    bool was_busy; /* somebody who was asked */
+    bool lacks_answer;
+    bool needs_all;   /* see struct thread_rule */
     bool takes_first; /* the first of THREADS that tells anything is enough */
     bool is_answered; /* by that one: what the others say is only waited for */
 };
@@ -238,6 +240,7 @@ static struct share_ask ask_of(const struct census *census, struct view asked) {
 struct thread_rule {
     enum thread_question question;
     bool takes_first;
+    bool needs_all; /* it changes something, so it fails unless every thread that was asked has answered */
     bool reaches_all_regions;
     bool awaits_all_regions;
 };
@@ -245,17 +248,25 @@ struct thread_rule {
 static const struct thread_rule thread_rules[] = {
     {.question = THREAD_CHANNELS},
     {.question = THREAD_TEXT, .reaches_all_regions = true},
-    {.question = THREAD_NO_TEXTS, .reaches_all_regions = true},
+    {.question = THREAD_NO_TEXTS, .needs_all = true, .reaches_all_regions = true},
     {.question = THREAD_TEXT_WANTED, .takes_first = true},
     {.question = THREAD_TEXTS_KNOWN},
     {.question = THREAD_LOADED_TEXTS},
-    {.question = THREAD_KILL_SCRIPTS},
-    {.question = THREAD_KILL_FUNCTIONS},
+    {.question = THREAD_KILL_SCRIPTS, .needs_all = true},
+    {.question = THREAD_KILL_FUNCTIONS, .needs_all = true},
     {.question = THREAD_LONG_FUNCTION, .takes_first = true},
     {.question = THREAD_LIBRARY_WANTED, .takes_first = true},
     {.question = THREAD_CLIENTS},
-    {.question = THREAD_KILL},
-    {.question = THREAD_UNBLOCK},
+    {.question = THREAD_KILL, .needs_all = true},
+    {.question = THREAD_UNBLOCK, .needs_all = true},
+    {.question = THREAD_PAUSE, .needs_all = true},
+    {.question = THREAD_SETTING, .needs_all = true},
+    {.question = THREAD_REWRITE, .needs_all = true},
+    {.question = THREAD_RESETSTAT, .needs_all = true},
+    {.question = THREAD_SLOW_RESET, .needs_all = true},
+    {.question = THREAD_EVENTS_RESET, .needs_all = true},
+    {.question = THREAD_DENIALS_RESET, .needs_all = true},
+    {.question = THREAD_HOT_KEYS_RESET, .needs_all = true},
     {.question = THREAD_MASTER_NAME},
     {.question = THREAD_SHIPPING},
     {.question = THREAD_BARRIER},
@@ -271,9 +282,10 @@ static const struct thread_rule *rule_of(struct view text) {
     return NULL;
 }
 
-static bool takes_first(const struct share_ask *ask) {
+static void follow_rule(struct census *census, const struct share_ask *ask) {
     const struct thread_rule *rule = ask->question == SHARE_THREADS ? rule_of(ask->text) : NULL;
-    return rule != NULL && rule->takes_first;
+    census->takes_first = rule != NULL && rule->takes_first;
+    census->needs_all = rule != NULL && rule->needs_all;
 }
 
 static void answer_share(struct shard *shard, const struct share_ask *ask, const struct origin *origin);
@@ -589,7 +601,11 @@ static void go_on(struct shard *shard, struct census *census) {
 }
 
 static void conclude(struct shard *shard, struct census *census) {
-    if (census->is_for_other) {
+    if (census->needs_all && census->lacks_answer) {
+        refuse(shard, census, OUTCOME_REFUSED,
+               "INDOUBT a node of this region did not answer, so the command may have taken effect only on the "
+               "others; run it again");
+    } else if (census->is_for_other) {
         struct view answers = arena_copy(&shard->scratch, buffer_view(&census->answers));
         end(shard, census, &(struct result){.outcome = OUTCOME_DONE, .object = answers});
     } else if (census->question == SHARE_THREADS && census->text.data[0] == THREAD_COMMITS) {
@@ -636,6 +652,7 @@ static void on_answer(struct shard *shard, uint64_t id, const struct result *res
     if (is_good) {
         buffer_append_view(&census->answers, result->object);
     } else if (result != NULL) {
+        census->lacks_answer = true;
         census->was_busy = census->was_busy || result->outcome == OUTCOME_BUSY;
     }
     if (census->waiting == 0 || (is_good && census->takes_first && tells_anything(result->object))) {
@@ -700,7 +717,7 @@ static void begin_for_other(struct shard *shard, const struct operation *operati
     struct census *census = census_new(shard, operation, origin, ask->question);
     uint64_t id = census->id;
     census->is_for_other = true;
-    census->takes_first = takes_first(ask);
+    follow_rule(census, ask);
     census->waiting = 1;
     ask_shards(shard, census, ask);
     on_answer(shard, id, NULL);
@@ -731,7 +748,7 @@ static void ask_all_threads(struct shard *shard, struct census *census, struct r
     struct share_ask ask = ask_of(census, (struct view){0});
     const struct thread_rule *rule = rule_of(ask.text);
     ENSURE(rule != NULL);
-    census->takes_first = takes_first(&ask);
+    follow_rule(census, &ask);
     census->waiting = 1;
     for (size_t index = 0; index < ring_member_count(census->ring); index++) {
         struct member_index member = {(uint16_t)index};

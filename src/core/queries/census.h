@@ -19,8 +19,9 @@
  * the first call to the last is told, once, whoever dies or comes back meanwhile and whichever node is asked next. How
  * many partitions one question is about goes by how many keys this node has in its own.
  *
- * The same way leads to all threads of this region, for PUBSUB and for the texts of scripts. SCRIPT LOAD and SCRIPT
- * FLUSH also go to one node of each other region, which passes them on. The client does not wait for that. */
+ * The same way leads to all threads of this region, for PUBSUB, the texts of scripts, and commands such as CLIENT
+ * PAUSE. SCRIPT LOAD and SCRIPT FLUSH also go to one node of each other region, which passes them on. The client does
+ * not wait for that. */
 #ifndef GRAMME_CORE_QUERIES_CENSUS_H
 #define GRAMME_CORE_QUERIES_CENSUS_H
 

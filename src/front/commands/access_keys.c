@@ -71,9 +71,12 @@ void run_gramme_accesskey_list(struct call *call) {
 
 /* GRAMME.ACCESSKEY DELETE id */
 void run_gramme_accesskey_delete(struct call *call) {
+    const struct shard *core = call->front->port.core;
     struct user_line user;
     if (access_key_find(buffer_view(&call->front->users), call->arguments[2], &user)) {
         submit_rule(call, user.name, VIEW(ACCESS_KEY_REMOVING_RULE), call->arguments[2], VIEW(":1\r\n"));
+    } else if (core != NULL && !core_reaches_majority(core)) {
+        call_error(call, VIEW(ERROR_NO_MAJORITY)); /* the other members may have the key */
     } else {
         resp_write_integer(call->reply, 0);
     }

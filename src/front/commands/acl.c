@@ -470,7 +470,6 @@ static void finish_log(struct answer *answer) {
 }
 
 static const struct pending_kind log_kind = ASKS_THREADS(finish_log);
-static const struct pending_kind reset_kind = ASKS_THREADS(threads_finish_ok);
 
 /* ACL LOG [count | RESET] */
 void run_acl_log(struct call *call) {
@@ -481,8 +480,7 @@ void run_acl_log(struct call *call) {
         return;
     }
     if (call->count == 3 && call_is(call, 2, VIEW("reset"))) {
-        question = THREAD_DENIALS_RESET;
-        call_ask_threads(call, &reset_kind, view_of(&question, 1));
+        call_tell_server(call, THREAD_DENIALS_RESET);
         return;
     }
     if (call->count == 3 && !call_integer(call, 2, &count)) {

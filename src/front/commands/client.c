@@ -66,8 +66,26 @@ void run_client_no_evict(struct call *call) {
     (void)read_switch(call, &call->session->never_evict);
 }
 
+static bool evicts_by_use(const struct front *front) {
+    const struct keyspace_table *table = front->port.core != NULL ? core_cluster(front->port.core).keyspaces : NULL;
+    for (size_t i = 0; table != NULL && i < table->count; i++) {
+        const enum eviction_policy policy = table->keyspaces[i].policy;
+        if (policy == EVICT_ALLKEYS_LRU || policy == EVICT_ALLKEYS_LFU || policy == EVICT_VOLATILE_LRU ||
+            policy == EVICT_VOLATILE_LFU) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Without such a policy no read leaves a trace, so the client has what it asks for. */
 void run_client_no_touch(struct call *call) {
-    (void)read_switch(call, &call->session->never_touch);
+    if (call_is(call, 2, VIEW("on")) && evicts_by_use(call->front)) {
+        call_error(call, VIEW("ERR CLIENT NO-TOUCH is not supported while a keyspace has an LRU or LFU policy: the "
+                              "reads of every client count for eviction"));
+    } else {
+        (void)read_switch(call, &call->session->never_touch);
+    }
 }
 
 /* ---- CLIENT INFO, CLIENT LIST, CLIENT KILL ---- */
@@ -111,31 +129,14 @@ static bool read_type(struct call *call, size_t argument, struct client_filter *
     return true;
 }
 
-struct client_question {
-    struct pending_kind of_node;
-    struct pending_kind of_region;
-};
-
-#define CLIENT_QUESTION(finish)                                                                                        \
-    { ASKS_THREADS(finish), ASKS_ALL_THREADS(finish) }
-
-/* A standalone server has all the clients, whichever node they are connected to. */
-static void ask_about_clients(struct call *call, const struct client_question *kinds, struct view question) {
-    if (call_redis_mode(call) != REDIS_MODE_CLUSTER) {
-        call_ask_all_threads(call, &kinds->of_region, 0, question);
-    } else {
-        call_ask_threads(call, &kinds->of_node, question);
-    }
-}
-
-static void ask(struct call *call, enum thread_question question, const struct client_question *kinds,
+static void ask(struct call *call, enum thread_question question, const struct server_kinds *kinds,
                 struct client_filter *filter) {
     struct buffer *text = &call->front->encoding;
     filter->asker = call->session->id;
     buffer_clear(text);
     write_u8(text, (uint8_t)question);
     client_filter_write(text, filter);
-    ask_about_clients(call, kinds, buffer_view(text));
+    call_ask_server(call, kinds, NULL, buffer_view(text));
 }
 
 static void finish_list(struct answer *answer) {
@@ -152,7 +153,7 @@ static void finish_list(struct answer *answer) {
     resp_write_verbatim(answer->reply, "txt", buffer_view(text), answer->pending->protocol);
 }
 
-static const struct client_question list_kind = CLIENT_QUESTION(finish_list);
+static const struct server_kinds list_kind = SERVER_KINDS(finish_list);
 
 /* CLIENT LIST [TYPE type | ID id ...] */
 void run_client_list(struct call *call) {
@@ -203,8 +204,8 @@ static void finish_kill_at(struct answer *answer) {
     }
 }
 
-static const struct client_question count_kind = CLIENT_QUESTION(finish_count);
-static const struct client_question kill_at_kind = CLIENT_QUESTION(finish_kill_at);
+static const struct server_kinds count_kind = SERVER_KINDS(finish_count);
+static const struct server_kinds kill_at_kind = SERVER_KINDS(finish_kill_at);
 
 static bool read_max_age(struct call *call, struct view text, struct client_filter *filter) {
     int64_t seconds = 0;
@@ -302,21 +303,21 @@ void run_client_unblock(struct call *call) {
         write_u8(question, THREAD_UNBLOCK);
         write_u64(question, (uint64_t)id);
         write_u8(question, with_error ? 1 : 0);
-        ask_about_clients(call, &count_kind, buffer_view(question));
+        call_ask_server(call, &count_kind, NULL, buffer_view(question));
     }
 }
 
 /* ---- CLIENT PAUSE ---- */
 
-static const struct pending_kind pause_kind = ASKS_THREADS(threads_finish_ok);
+static const struct server_kinds pause_kind = SERVER_KINDS(threads_finish_ok);
 
-static void ask_to_pause(struct call *call, uint64_t until_ns, bool is_for_writes) {
+static void ask_to_pause(struct call *call, uint64_t ms, bool is_for_writes) {
     struct buffer *question = &call->front->encoding;
     buffer_clear(question);
     write_u8(question, THREAD_PAUSE);
-    write_u64(question, until_ns);
+    write_u64(question, ms);
     write_u8(question, is_for_writes ? 1 : 0);
-    call_ask_threads(call, &pause_kind, buffer_view(question));
+    call_ask_server(call, &pause_kind, NULL, buffer_view(question));
 }
 
 /* CLIENT PAUSE ms [WRITE | ALL] */
@@ -330,9 +331,7 @@ void run_client_pause(struct call *call) {
     } else if (ms < 0) {
         call_error(call, VIEW("ERR timeout is negative"));
     } else {
-        uint64_t most_ms = (UINT64_MAX - call->turn->now.ns) / NS_PER_MS;
-        uint64_t so_long_ms = (uint64_t)ms < most_ms ? (uint64_t)ms : most_ms;
-        ask_to_pause(call, call->turn->now.ns + so_long_ms * NS_PER_MS, is_for_writes);
+        ask_to_pause(call, (uint64_t)ms, is_for_writes);
     }
 }
 

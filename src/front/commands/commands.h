@@ -181,8 +181,7 @@ void run_latency_reset(struct call *call);
 /* object.c */
 void run_object_encoding(struct call *call);
 void run_object_refcount(struct call *call);
-void run_object_idletime(struct call *call);
-void run_object_freq(struct call *call);
+void run_object_use(struct call *call);
 void run_memory_usage(struct call *call);
 
 /* access_keys.c */
@@ -299,6 +298,8 @@ void run_config_get(struct call *call);
 void run_config_set(struct call *call);
 void run_config_resetstat(struct call *call);
 void run_config_rewrite(struct call *call);
+/* Answers THREAD_REWRITE. */
+void config_rewrite_file(struct front *front, struct buffer *answer);
 void run_time(struct call *call);
 void run_cluster(struct call *call);
 void run_cluster_nodes(struct call *call);

@@ -90,8 +90,54 @@ void run_config_get(struct call *call) {
     buffer_append_view(call->reply, buffer_view(settings.reply));
 }
 
-static const struct audit_note settings_note = {.event = AUDIT_SETTINGS_CHANGED};
-static const struct pending_kind ok_kind = ASKS_THREADS(threads_finish_ok);
+/* Returns the first error among the threads' answers, or an empty view. */
+static struct view first_error(const struct pending *pending, bool *ret_has_success) {
+    struct reader answers = pending_pieces(pending);
+    struct view error = {0};
+    *ret_has_success = false;
+    for (struct view told; threads_read(&answers, &told);) {
+        const bool is_error = view_starts_with(told, VIEW("-"));
+        error = is_error && error.size == 0 ? told : error;
+        *ret_has_success = *ret_has_success || (told.size > 0 && !is_error);
+    }
+    return error;
+}
+
+static void audit_change(const struct answer *answer) {
+    bool has_success;
+    const bool has_error = first_error(answer->pending, &has_success).size > 0;
+    const bool is_in_doubt = answer->pending->tally.failed > 0 || (has_error && has_success);
+    audit_end(answer->front, answer->pending, is_in_doubt ? AUDIT_IN_DOUBT : has_error ? AUDIT_FAILED : AUDIT_DONE);
+}
+
+static void gather_change_of_node(struct answer *answer) {
+    struct operation next;
+    threads_gather(answer);
+    if (!threads_next(answer, &next)) {
+        audit_change(answer);
+    }
+}
+
+static void gather_change_of_region(struct answer *answer) {
+    threads_gather_all(answer);
+    audit_change(answer);
+}
+
+static void finish_change(struct answer *answer) {
+    bool has_success;
+    const struct view error = first_error(answer->pending, &has_success);
+    if (error.size > 0) {
+        answer_error(answer, view_from(error, 1));
+    } else {
+        threads_finish_ok(answer);
+    }
+}
+
+static void submit_change(struct call *call, struct view question) {
+    static const struct server_kinds kinds =
+        SERVER_KINDS_GATHERING(gather_change_of_node, gather_change_of_region, finish_change);
+    call_ask_server(call, &kinds, &(struct audit_note){.event = AUDIT_SETTINGS_CHANGED}, question);
+}
 
 static bool is_named(const struct latency_bounds *setting, struct view name) {
     return view_equal_ignoring_case(view_of_string(setting->name), name) ||
@@ -298,39 +344,59 @@ void run_config_set(struct call *call) {
     if (call_must_wait_alone(call) || (renews && !renew_files(call))) {
         return;
     }
-    if (seen != 0 || renews) {
-        audit_now(call, &settings_note);
+    if (seen != 0) {
+        submit_change(call, buffer_view(question));
+        return;
     }
-    call_ask_threads(call, &ok_kind, buffer_view(question));
+    if (renews) {
+        audit_now(call, &(struct audit_note){.event = AUDIT_SETTINGS_CHANGED});
+    }
+    call_ok(call);
+}
+
+void run_config_rewrite(struct call *call) {
+    submit_change(call, view_of(&(uint8_t){THREAD_REWRITE}, 1));
+}
+
+/* The error names the node, because the client may be connected to another. */
+static void answer_rewrite_error(const struct front *front, const char *problem, struct buffer *answer) {
+    const struct shard *core = front->port.core;
+    buffer_append_byte(answer, '-');
+    buffer_append_string(answer, problem);
+    if (core != NULL) {
+        buffer_append_view(answer, VIEW(" (on the node "));
+        buffer_append_string(answer, core_member(core, core_cluster(core).self).client_address);
+        buffer_append_byte(answer, ')');
+    }
 }
 
 /* What CONFIG SET can change, as it is now: all threads have the same. */
-void run_config_rewrite(struct call *call) {
-    struct front *front = call->front;
-    struct buffer *text = &front->encoding;
-    buffer_clear(text);
+void config_rewrite_file(struct front *front, struct buffer *answer) {
+    struct buffer text = {0};
+    if (front->options.shard_index != 0) {
+        return;
+    }
     for (unsigned i = 0; i < LATENCY_SETTINGS; i++) {
         uint8_t number[1 + DECIMAL_BYTES_MOST];
         const uint8_t *end = decimal_store_signed(number, latency_get(front, i));
-        buffer_append_view(text, view_of_string(latency_settings[i].name));
-        buffer_append_byte(text, ' ');
-        buffer_append(text, number, (size_t)(end - number));
-        buffer_append_byte(text, '\n');
+        buffer_append_view(&text, view_of_string(latency_settings[i].name));
+        buffer_append_byte(&text, ' ');
+        buffer_append(&text, number, (size_t)(end - number));
+        buffer_append_byte(&text, '\n');
     }
     const struct front_driver *driver = &front->port.driver;
-    const char *problem = driver->rewrite != NULL ? driver->rewrite(driver->self, buffer_view(text))
+    const char *problem = driver->rewrite != NULL ? driver->rewrite(driver->self, buffer_view(&text))
                                                   : "ERR The server is running without a config file";
+    buffer_release(&text);
     if (problem != NULL) {
-        call_error(call, view_of_string(problem));
+        answer_rewrite_error(front, problem, answer);
     } else {
-        audit_now(call, &settings_note);
-        call_ok(call);
+        buffer_append_byte(answer, '+');
     }
 }
 
 void run_config_resetstat(struct call *call) {
-    uint8_t question = THREAD_RESETSTAT;
-    call_ask_threads(call, &ok_kind, view_of(&question, 1));
+    call_tell_server(call, THREAD_RESETSTAT);
 }
 
 /* ---- TIME, CLUSTER ---- */

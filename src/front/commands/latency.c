@@ -158,7 +158,6 @@ static void finish_len(struct answer *answer) {
 
 static const struct pending_kind get_kind = ASKS_THREADS(finish_get);
 static const struct pending_kind len_kind = ASKS_THREADS(finish_len);
-static const struct pending_kind ok_kind = ASKS_THREADS(threads_finish_ok);
 
 /* SLOWLOG GET [count]: 10 unless told, -1 all. */
 void run_slowlog_get(struct call *call) {
@@ -186,7 +185,7 @@ void run_slowlog_len(struct call *call) {
 }
 
 void run_slowlog_reset(struct call *call) {
-    ask(call, &ok_kind, THREAD_SLOW_RESET);
+    call_tell_server(call, THREAD_SLOW_RESET);
 }
 
 /* ---- LATENCY HISTOGRAM ---- */
@@ -351,7 +350,7 @@ static void finish_reset(struct answer *answer) {
 
 static const struct pending_kind latest_kind = ASKS_THREADS(finish_latest);
 static const struct pending_kind history_kind = ASKS_THREADS(finish_history);
-static const struct pending_kind reset_kind = ASKS_THREADS(finish_reset);
+static const struct server_kinds reset_kind = SERVER_KINDS(finish_reset);
 
 void run_latency_latest(struct call *call) {
     ask(call, &latest_kind, THREAD_EVENTS);
@@ -371,7 +370,7 @@ void run_latency_reset(struct call *call) {
         is_meant = is_meant || call_is(call, i, VIEW("command"));
     }
     if (is_meant) {
-        ask(call, &reset_kind, THREAD_EVENTS_RESET);
+        call_ask_server(call, &reset_kind, NULL, view_of(&(uint8_t){THREAD_EVENTS_RESET}, 1));
     } else {
         resp_write_integer(call->reply, 0);
     }

@@ -77,8 +77,7 @@ void run_hotkeys_get(struct call *call) {
 }
 
 void run_hotkeys_reset(struct call *call) {
-    static const struct pending_kind kind = ASKS_THREADS(threads_finish_ok);
-    call_ask_threads(call, &kind, view_of(&(uint8_t){THREAD_HOT_KEYS_RESET}, 1));
+    call_tell_server(call, THREAD_HOT_KEYS_RESET);
 }
 
 /* ---- GRAMME.LOAD ---- */

@@ -48,36 +48,24 @@ static void finish_refcount(struct answer *answer) {
     }
 }
 
-/* Reads leave no trace on a key: seconds since its value was written. */
-static void finish_idletime(struct answer *answer) {
-    const struct value *value;
-    if (!answer_is_good(answer) || !answer_shown(answer, &value)) {
-        return;
-    }
-    uint64_t written_ms = value == NULL ? 0 : hybrid_time_wall(value->time).ms;
-    uint64_t age_ms = answer->wall.ms > written_ms ? answer->wall.ms - written_ms : 0;
-    write_number(answer, value, (int64_t)(age_ms / 1000));
-}
-
-static void finish_frequency(struct answer *answer) {
+/* A read reaches only some replicas, and they remember it only in memory and for eviction. Any number would make a busy
+ * key look unused, and a clean-up job would delete it. */
+static void finish_use(struct answer *answer) {
     const struct value *value;
     if (!answer_is_good(answer) || !answer_shown(answer, &value)) {
         return;
     }
     if (value == NULL) {
         resp_write_null(answer->reply, answer->pending->protocol);
-        return;
+    } else {
+        answer_error(answer, VIEW("ERR OBJECT IDLETIME and FREQ are not supported: no node sees all reads of a key; to "
+                                  "remove unused keys, use a TTL with GETEX, or a maxmemory-policy"));
     }
-    answer_error(answer,
-                 VIEW("ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that "
-                      "when switching between policies at runtime LRU and LFU data will take some time to "
-                      "adjust."));
 }
 
-static const struct pending_kind frequency_kind = {.finish = finish_frequency};
+static const struct pending_kind use_kind = {.finish = finish_use};
 static const struct pending_kind encoding_kind = {.next = next_encoding, .finish = finish_encoding, .is_alone = true};
 static const struct pending_kind refcount_kind = {.finish = finish_refcount};
-static const struct pending_kind idletime_kind = {.finish = finish_idletime};
 static const struct pending_kind usage_kind = {.finish = finish_with_reply};
 
 static void read_key(struct call *call, const struct pending_kind *kind) {
@@ -97,12 +85,9 @@ void run_object_refcount(struct call *call) {
     read_key(call, &refcount_kind);
 }
 
-void run_object_idletime(struct call *call) {
-    read_key(call, &idletime_kind);
-}
-
-void run_object_freq(struct call *call) {
-    read_key(call, &frequency_kind);
+/* OBJECT IDLETIME and OBJECT FREQ */
+void run_object_use(struct call *call) {
+    read_key(call, &use_kind);
 }
 
 /* MEMORY USAGE key [SAMPLES count]: the count is ignored. */

@@ -2,12 +2,7 @@
 #include "front/table_parts.h"
 
 #define COST_CLIENTS "O(N) for N connections"
-
-#define OF_REGION                                                                                                      \
-    "With `redis-mode standalone` or `single`, covers the reachable nodes of the region. Otherwise, and on the port "  \
-    "for Redis "                                                                                                       \
-    "Cluster clients, covers only this node."
-#define PASSWORDS "The first time a node is given a password, checking it takes about 50 ms. This slows down guessing."
+#define PASSWORDS    "The first time a node is given a password, checking it takes about 50 ms. This slows down guessing."
 
 static const struct command client_table[] = {
     {"id", run_client_id, 2, SETUP_FLAGS, GROUP_CONNECTION, NO_KEYS, NULL, "5.0.0", "Returns this connection's ID",
@@ -19,15 +14,16 @@ static const struct command client_table[] = {
     {"setinfo", run_client_setinfo, 4, SETUP_FLAGS, GROUP_CONNECTION, NO_KEYS, NULL, "7.2.0",
      "Records the name or version of the client's library", COST_CONSTANT, NOTE_NONE, PART_OF("client")},
     {"list", run_client_list, -2, ADMIN_FLAGS, GROUP_CONNECTION, NO_KEYS, TIP_RANDOM_OUTPUT, "2.4.0",
-     "Lists connections", COST_CLIENTS, OF_REGION, PART_OF("client")},
+     "Lists connections", COST_CLIENTS, NOTE_OF_REGION, PART_OF("client")},
     {"kill", run_client_kill, -3, ADMIN_FLAGS, GROUP_CONNECTION, NO_KEYS, NULL, "2.4.0", "Closes connections",
-     COST_CLIENTS, OF_REGION, PART_OF("client")},
+     COST_CLIENTS, NOTE_OF_REGION, PART_OF("client")},
     {"pause", run_client_pause, -3, ADMIN_FLAGS, GROUP_CONNECTION, NO_KEYS, NULL, "2.9.50",
-     "Pauses this node's clients for a number of milliseconds", COST_CONSTANT,
-     "Clients of other nodes keep running. Commands about connections and the node itself are not paused.",
+     "Pauses clients for a number of milliseconds", COST_CONSTANT,
+     NOTE_OF_REGION " It does not hold admin commands, commands about connections, or DynamoDB requests. A node that "
+                    "starts later is not paused.",
      PART_OF("client")},
-    {"unpause", run_client_unpause, 2, ADMIN_FLAGS, GROUP_CONNECTION, NO_KEYS, NULL, "6.2.0",
-     "Resumes this node's paused clients", COST_CONSTANT, NOTE_NONE, PART_OF("client")},
+    {"unpause", run_client_unpause, 2, ADMIN_FLAGS, GROUP_CONNECTION, NO_KEYS, NULL, "6.2.0", "Resumes paused clients",
+     COST_CONSTANT, NOTE_OF_REGION, PART_OF("client")},
     {"reply", run_client_reply, 3, SETUP_FLAGS, GROUP_CONNECTION, NO_KEYS, NULL, "3.2.0",
      "Turns replies on or off for this connection", COST_CONSTANT, NOTE_NONE, PART_OF("client")},
     {"info", run_client_info, 2, SETUP_FLAGS, GROUP_CONNECTION, NO_KEYS, TIP_RANDOM_OUTPUT, "6.2.0",
@@ -35,7 +31,7 @@ static const struct command client_table[] = {
     {"no-evict", run_client_no_evict, 3, ADMIN_FLAGS, GROUP_CONNECTION, NO_KEYS, NULL, "7.0.0",
      "Has no effect: Gramme never evicts clients", COST_CONSTANT, NOTE_NONE, PART_OF("client")},
     {"no-touch", run_client_no_touch, 3, SETUP_FLAGS, GROUP_CONNECTION, NO_KEYS, NULL, "7.2.0",
-     "Has no effect: the client's reads still count for eviction", COST_CONSTANT, NOTE_NONE, PART_OF("client")},
+     "Has no effect, and ON fails if a keyspace has an LRU or LFU policy", COST_CONSTANT, NOTE_NONE, PART_OF("client")},
     {"tracking", run_client_tracking, -3, SETUP_FLAGS, GROUP_CONNECTION, NO_KEYS, NULL, "6.0.0",
      "Turns invalidation messages for client-side caching on or off", COST_CONSTANT,
      "Covers writes through every node, and `REDIRECT` accepts a client of any node. When a node fails, the keys that "
@@ -48,7 +44,7 @@ static const struct command client_table[] = {
     {"caching", run_client_caching, 3, SETUP_FLAGS, GROUP_CONNECTION, NO_KEYS, NULL, "6.0.0",
      "Decides whether the next command's keys are tracked", COST_CONSTANT, NOTE_NONE, PART_OF("client")},
     {"unblock", run_client_unblock, -3, ADMIN_FLAGS, GROUP_CONNECTION, NO_KEYS, NULL, "5.0.0",
-     "Wakes a client that is blocked in a command such as BLPOP", COST_CONSTANT, OF_REGION, PART_OF("client")},
+     "Wakes a client that is blocked in a command such as BLPOP", COST_CONSTANT, NOTE_OF_REGION, PART_OF("client")},
     HELP_OF("client", COMMAND_ACL_CONNECTION),
 };
 

@@ -32,7 +32,7 @@ static const struct command accesskey_table[] = {
      "Lists the id and the user of each access key", COST_ENTRIES, NOTE_NONE, PART_OF("gramme.accesskey")},
     {"delete", run_gramme_accesskey_delete, 3, ADMIN_FLAGS, GROUP_SERVER, NO_KEYS, NULL, "0.4.0",
      "Deletes an access key on every member", COST_ENTRIES,
-     "Takes the key's id. Returns 1, or 0 if this node knows no such key. Needs a majority of the members.",
+     "Takes the key's id. Returns 1, or 0 if there is no such key. Needs a majority of the members.",
      PART_OF("gramme.accesskey")},
     HELP_OF("gramme.accesskey", 0),
 };

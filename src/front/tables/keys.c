@@ -22,6 +22,9 @@
     "key that `GET` would find once. With `answers-for node`, and on the port for Redis Cluster clients, a node "      \
     "reports only the slots that `CLUSTER SLOTS` assigns to it. The reply is `-NOQUORUM` while too few replicas of "   \
     "some keys are reachable, and `-LOADING` while replicas are catching up."
+#define UNKNOWN_USE                                                                                                    \
+    "No node sees all reads of a key. To remove unused keys, renew a TTL with `GETEX`, or use an [eviction "           \
+    "policy](../guide/cache.md)."
 #define FLUSHES                                                                                                        \
     "Needs every member to be reachable, and otherwise fails without deleting anything. `ASYNC` and `SYNC` make no "   \
     "difference."
@@ -30,10 +33,10 @@ static const struct command object_table[] = {
     {"encoding", run_object_encoding, 3, COMMAND_READONLY, GROUP_GENERIC, SECOND_KEY(KEY_RO), TIP_RANDOM_OUTPUT,
      "2.2.3", "Returns the encoding that Redis would use for the value", COST_CONSTANT,
      "Depends only on the current value, so it is not always `raw` after `APPEND` or `SETRANGE`.", PART_OF("object")},
-    {"freq", run_object_freq, 3, COMMAND_READONLY, GROUP_GENERIC, SECOND_KEY(KEY_RO), TIP_RANDOM_OUTPUT, "4.0.0",
-     "Returns an error, even with an LFU eviction policy", COST_CONSTANT, NOTE_NONE, PART_OF("object")},
-    {"idletime", run_object_idletime, 3, COMMAND_READONLY, GROUP_GENERIC, SECOND_KEY(KEY_RO), TIP_RANDOM_OUTPUT,
-     "2.2.3", "Returns the seconds since the value was last written", COST_CONSTANT, NOTE_NONE, PART_OF("object")},
+    {"freq", run_object_use, 3, COMMAND_READONLY, GROUP_GENERIC, SECOND_KEY(KEY_RO), TIP_RANDOM_OUTPUT, "4.0.0",
+     "Not supported: fails if the key exists", COST_CONSTANT, UNKNOWN_USE, PART_OF("object")},
+    {"idletime", run_object_use, 3, COMMAND_READONLY, GROUP_GENERIC, SECOND_KEY(KEY_RO), TIP_RANDOM_OUTPUT, "2.2.3",
+     "Not supported: fails if the key exists", COST_CONSTANT, UNKNOWN_USE, PART_OF("object")},
     {"refcount", run_object_refcount, 3, COMMAND_READONLY, GROUP_GENERIC, SECOND_KEY(KEY_RO), TIP_RANDOM_OUTPUT,
      "2.2.3", "Always returns 1 for an existing key", COST_CONSTANT, NOTE_NONE, PART_OF("object")},
     HELP_OF("object", COMMAND_ACL_KEYSPACE),

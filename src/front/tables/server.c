@@ -17,21 +17,22 @@ static const struct command config_table[] = {
     {"get", run_config_get, -3, ADMIN_FLAGS, GROUP_SERVER, NO_KEYS, NULL, "2.0.0",
      "Returns this node's settings that match a pattern", COST_SETTINGS, NOTE_NONE, PART_OF("config")},
     {"set", run_config_set, -4, ADMIN_FLAGS | COMMAND_SECRET, GROUP_SERVER, NO_KEYS,
-     "request_policy:all_nodes response_policy:all_succeeded", "2.0.0", "Changes settings of this node at run time",
-     COST_CONSTANT,
+     "request_policy:all_nodes response_policy:all_succeeded", "2.0.0", "Changes settings at run time", COST_CONSTANT,
      "Changes `busy-reply-threshold`, `slowlog-log-slower-than`, `slowlog-max-len`, `latency-monitor-threshold`, "
-     "`bootstrap-rate-limit` and `tracking-table-max-keys` until the node stops. "
+     "`bootstrap-rate-limit` and `tracking-table-max-keys` in [the whole "
+     "region](../guide/compatibility.md#commands-for-the-whole-server), on each node until it stops. "
      "Sizes and times may have units, such as `10mb` or `2s`. "
-     "Setting `tls-cert-file`, `tls-key-file` or `tls-ca-cert-file` to its current value reloads the certificates. "
+     "Setting `tls-cert-file`, `tls-key-file` or `tls-ca-cert-file` to its current value reloads this node's "
+     "certificates. "
      "`maxmemory` and `maxmemory-policy` change the default keyspace on all nodes, for good. "
      "`notify-keyspace-events`, `dynamodb-enforce-limits` and `backup-max-age` change on all nodes too. "
      "Other settings need a restart, except keyspaces, which `GRAMME.KEYSPACE` changes.",
      PART_OF("config")},
     {"resetstat", run_config_resetstat, 2, ADMIN_FLAGS, GROUP_SERVER, NO_KEYS, NULL, "2.0.0",
-     "Resets this node's client and command statistics", COST_CONSTANT, NOTE_NONE, PART_OF("config")},
+     "Resets the client and command statistics", COST_CONSTANT, NOTE_OF_REGION, PART_OF("config")},
     {"rewrite", run_config_rewrite, 2, ADMIN_FLAGS, GROUP_SERVER, NO_KEYS, NULL, "2.8.0",
      "Saves changes made with CONFIG SET to the configuration file", COST_SETTINGS,
-     "Leaves the rest of the file unchanged.", PART_OF("config")},
+     NOTE_OF_REGION " Each node writes its own file, and leaves the rest of it unchanged.", PART_OF("config")},
     HELP_OF("config", 0),
 };
 
@@ -50,7 +51,9 @@ static const struct command acl_table[] = {
      "Deletes users on every member and closes their connections", COST_USERS, CHANGES_USERS, PART_OF("acl")},
     {"log", run_acl_log, -2, ADMIN_FLAGS, GROUP_SERVER, NO_KEYS, NULL, "6.0.0",
      "Lists the commands and logins that this node denied", COST_ENTRIES,
-     "Includes commands that were denied inside the scripts of this node's clients.", PART_OF("acl")},
+     "Includes commands that were denied inside the scripts of this node's clients. `RESET` covers [the whole "
+     "region](../guide/compatibility.md#commands-for-the-whole-server).",
+     PART_OF("acl")},
     {"cat", run_acl_cat, -2, SETUP_FLAGS, GROUP_SERVER, NO_KEYS, NULL, "6.0.0",
      "Lists the command categories, or the commands in one", COST_COMMANDS, NOTE_NONE, PART_OF("acl")},
     {"genpass", run_acl_genpass, -2, SETUP_FLAGS, GROUP_SERVER, NO_KEYS, NULL, "6.0.0", "Generates a random password",
@@ -100,8 +103,8 @@ static const struct command hotkeys_table[] = {
      "Replies as in Valkey, and is always on. See [Find the cause of a "
      "load](../operations/monitoring.md#find-the-cause-of-a-load).",
      PART_OF("hotkeys")},
-    {"reset", run_hotkeys_reset, 2, ADMIN_FLAGS, GROUP_SERVER, NO_KEYS, NULL, "9.2.0", "Forgets this node's hot keys",
-     COST_CONSTANT, NOTE_NONE, PART_OF("hotkeys")},
+    {"reset", run_hotkeys_reset, 2, ADMIN_FLAGS, GROUP_SERVER, NO_KEYS, NULL, "9.2.0", "Forgets the hot keys",
+     COST_CONSTANT, NOTE_OF_REGION, PART_OF("hotkeys")},
     HELP_OF("hotkeys", 0),
 };
 
@@ -117,8 +120,8 @@ static const struct command slowlog_table[] = {
      "request_policy:all_nodes response_policy:agg_sum nondeterministic_output", "2.2.12",
      "Counts the entries in this node's slow log", COST_CONSTANT, NOTE_NONE, PART_OF("slowlog")},
     {"reset", run_slowlog_reset, 2, COMMAND_ADMIN | ANY_FLAGS, GROUP_SERVER, NO_KEYS,
-     "request_policy:all_nodes response_policy:all_succeeded", "2.2.12", "Clears this node's slow log", COST_CONSTANT,
-     NOTE_NONE, PART_OF("slowlog")},
+     "request_policy:all_nodes response_policy:all_succeeded", "2.2.12", "Clears the slow log", COST_CONSTANT,
+     NOTE_OF_REGION, PART_OF("slowlog")},
     HELP_OF("slowlog", 0),
 };
 
@@ -135,7 +138,7 @@ static const struct command latency_table[] = {
      "Returns the most recent and the longest latency spike", COST_CONSTANT, ONE_EVENT, PART_OF("latency")},
     {"reset", run_latency_reset, -2, ADMIN_FLAGS, GROUP_SERVER, NO_KEYS,
      "request_policy:all_nodes response_policy:agg_sum", "2.8.13", "Clears the recorded latency spikes", COST_CONSTANT,
-     NOTE_NONE, PART_OF("latency")},
+     NOTE_OF_REGION, PART_OF("latency")},
     HELP_OF("latency", 0),
 };
 

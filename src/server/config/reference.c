@@ -224,7 +224,7 @@ static const struct description network[] = {
              "[Compatibility](../guide/compatibility.md)."},
     {"redis-mode",
      .text = "What kind of Redis server the ordinary client port appears to be. With `standalone`, `INFO` and `HELLO` "
-             "report that mode, `CLUSTER NODES` fails, and `CLIENT LIST`, `KILL` and `UNBLOCK` cover all nodes of the "
+             "report that mode, `CLUSTER NODES` fails, and commands such as `CLIENT PAUSE` and `CONFIG SET` cover the "
              "region. With `single`, all cluster commands fail too, and `cluster_enabled` is 0. "
              "`gramme init` and `gramme dev` set `standalone` unless "
              "you pass `--redis-mode`. Use the same value on all nodes. See "

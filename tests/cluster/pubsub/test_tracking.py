@@ -207,6 +207,7 @@ def test_a_full_table_invalidates_its_oldest_keys(cluster):
             client.command("GET", key)
         assert client.expect(*keys[:20]) == keys[:20]
         assert node.info()["tracking_total_keys"] == "10"
+    ask(node, "CONFIG", "SET", "tracking-table-max-keys", 1000000)
     wait_until(lambda: all(other.info()["gramme_tracking_watches"] == "0" for other in cluster.nodes),
                "the replicas have dropped their watches")
 

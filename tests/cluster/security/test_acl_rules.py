@@ -29,9 +29,9 @@ TYPES = {
 USERS = {"writer": ("%W~secret:*", "~own:*"), "outsider": ("~own:*",), "reader": ("%R~*",)}
 SCRIPT = "return redis.call('dump', KEYS[1])"
 # Their replies hold versions or times, which differ from run to run. They are only searched for the mark.
-UNREPEATABLE = ("gramme.put", "gramme.del", "gramme.hset", "memory usage", "object idletime")
+UNREPEATABLE = ("gramme.put", "gramme.del", "gramme.hset", "memory usage")
 # No example of these can succeed.
-ALWAYS_FAIL = ("object freq", "gramme.restore")
+ALWAYS_FAIL = ("object freq", "object idletime", "gramme.restore")
 
 WAYS = {
     "alone": lambda words: [words],

@@ -58,8 +58,9 @@ def test_a_script_is_killed_through_any_node(cluster):
 
 def test_the_time_limit_can_be_set_under_both_names(cluster):
     for node in cluster.nodes:
+        assert node.ask("CONFIG", "GET", "lua-time-limit") == [b"lua-time-limit", b"5000"]
+    for node in cluster.nodes:
         with node.connect() as client:
-            assert client.command("CONFIG", "GET", "lua-time-limit") == [b"lua-time-limit", b"5000"]
             client.command("CONFIG", "SET", "lua-time-limit", 300)
             assert client.command("CONFIG", "GET", "busy-reply-threshold") == [b"busy-reply-threshold", b"300"]
     with cluster.nodes[0].connect() as client:

@@ -113,8 +113,6 @@ static void test_encodings_of_collections(void **state) {
     assert_encoding(world, "RPUSH k %0100u\r\n", 90, "quicklist");
     assert_encoding(world, "XADD k 5-%u f v\r\n", 2, "stream");
     ask(world, "OBJECT REFCOUNT k", ":1\r\n");
-    world->wall.ms += 3000;
-    ask(world, "OBJECT IDLETIME k", ":3\r\n");
     world_send(world, "MEMORY USAGE k\r\n");
     assert_true(view_starts_with(world_take(world), VIEW(":1")));
 }
@@ -129,7 +127,9 @@ static void test_object(void **state) {
     ask(world, "SETRANGE a 60 x", ":61\r\n");
     ask(world, "OBJECT ENCODING a", "$3\r\nraw\r\n");
     ask(world, "OBJECT REFCOUNT a", ":1\r\n");
-    ask(world, "OBJECT IDLETIME a", ":0\r\n");
+    world_send(world, "OBJECT IDLETIME a\r\nOBJECT FREQ a\r\n");
+    assert_int_equal(view_count(world_take(world), "-ERR OBJECT IDLETIME and FREQ are not supported"), 2);
+    ask(world, "OBJECT IDLETIME none", "$-1\r\n");
     ask(world, "OBJECT FREQ", "-ERR wrong number of arguments for 'object|freq' command\r\n");
     ask(world, "MEMORY USAGE none", "$-1\r\n");
     ask(world, "MEMORY USAGE a SAMPLES", "-ERR syntax error\r\n");
