@@ -238,7 +238,6 @@ static void print_notes(const struct config *config) {
         printf("note: too few members (%zu) for %u replicas, so the number of copies of each key is %zu\n",
                config->member_count, config->replicas, config->member_count);
     }
-    config_hints(config, print_hint, NULL);
 }
 
 static void print_members(const struct config *config) {

@@ -17,10 +17,15 @@
 #include "wire/ordering.h"
 #include "wire/redis_mode.h"
 
-/* In a data folder: it was made for a new node (`empty-folder stop`). */
+/* In a data folder: the node may start once without data (server/empty_folder.h). */
 #define CONFIG_NEW_NODE_FILE "new-node"
 
-enum config_empty_folder { CONFIG_EMPTY_FOLDER_REFILL, CONFIG_EMPTY_FOLDER_STOP, CONFIG_EMPTY_FOLDER_RECOVER };
+enum config_empty_folder {
+    CONFIG_EMPTY_FOLDER_AUTO,
+    CONFIG_EMPTY_FOLDER_STOP,
+    CONFIG_EMPTY_FOLDER_REFILL,
+    CONFIG_EMPTY_FOLDER_RECOVER
+};
 
 enum config_answers { CONFIG_ANSWERS_FOR_NODE, CONFIG_ANSWERS_FOR_CLUSTER };
 
@@ -207,9 +212,6 @@ struct ring_options config_ring_options(const struct config *config);
  */
 void config_describe(const struct config *config, bool with_live,
                      void (*emit)(void *context, struct view name, struct view value), void *context);
-
-/* For who looks at a configuration: what settings that it doesn't have would change for it, a sentence each. */
-void config_hints(const struct config *config, void (*emit)(void *context, struct view hint), void *context);
 
 /* "host:port" or "[host]:port" to its parts; the host has room for MEMBER_ADDRESS_SIZE. False when it is neither. */
 bool config_split_address(const char *address, char *ret_host, uint16_t *ret_port);

@@ -279,7 +279,9 @@ static void driver_trace(void *self, const struct trace_record *record) {
         log_other_secret(record->text != NULL ? record->text : address, record->text == NULL);
         break;
     case TRACE_ROLLED_BACK:
-        log_rolled_back(address, text);
+        if (!loop->node->must_be_new) { /* otherwise empty_folder_reject_store() gives the reason */
+            log_rolled_back(address, text);
+        }
         break;
     case TRACE_IMPAIRED:
     case TRACE_RECOVERED:

@@ -19,8 +19,9 @@ struct watch;
 
 /* To the operator of a node whose data is older than other nodes remember (members/witness.h). */
 #define ROLLED_BACK_ADVICE                                                                                             \
-    "move the data folder aside, so that the node starts empty and copies its data from the other replicas; or, to "   \
-    "use the older data anyway, set 'accept-older-data yes-i-know' for one start, which can bring deleted keys back"
+    "move the data folder aside and create the file " CONFIG_NEW_NODE_FILE " in a new one, so that the node copies "   \
+    "its data from the other replicas; or, to use the older data anyway, set 'accept-older-data yes-i-know' for one "  \
+    "start, which can bring deleted keys back"
 
 /* To the operator of a node whose folder was empty, though others remember data of it. */
 #define BEGAN_EMPTY_ADVICE                                                                                             \
@@ -67,6 +68,7 @@ struct node {
     _Atomic uint32_t quiet_loops;  /* in phase QUIETENING: have nothing under way */
     _Atomic uint32_t ended_loops;
     _Atomic bool failed;                   /* a loop saw its store fail */
+    bool must_be_new;                      /* EMPTY_FOLDER_START_IF_NEW */
     _Atomic bool is_rolled_back;           /* a loop heard so of the data: the node stops */
     _Atomic uint64_t founding_fingerprint; /* 0 unless the node waits for a cluster (discovery/founding.h) */
     _Atomic bool is_backing_up;

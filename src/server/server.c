@@ -13,7 +13,7 @@
 #include "server/clock.h"
 #include "server/config_users.h"
 #include "server/discovery/identity.h"
-#include "server/folder.h"
+#include "server/empty_folder.h"
 #include "server/health/self_check.h"
 #include "server/joining.h"
 #include "server/loading.h"
@@ -59,8 +59,8 @@ enum {
 };
 
 #define EMPTY_FOLDER_ADVICE                                                                                            \
-    "move the data folder aside and start the node again; it starts empty, learns the members from its seeds and "     \
-    "copies its data from the other replicas"
+    "empty the data folder, create the file " CONFIG_NEW_NODE_FILE " in it and start the node again; it learns the "   \
+    "members from its seeds and copies its data from the other replicas"
 
 #define OLD_DATA_ADVICE                                                                                                \
     "why=\"this folder has collections of release 0.2.0 that are not migrated yet\" do=\"stop all nodes, run "         \
@@ -161,29 +161,6 @@ static void wake_shard(void *self, uint32_t shard) {
     }
 }
 
-static bool is_missing(const char *folder, const char *name) {
-    char path[CONFIG_PATH_SIZE + 16];
-    (void)snprintf(path, sizeof(path), "%s/%s", folder, name);
-    return access(path, F_OK) != 0 && (errno == ENOENT || errno == ENOTDIR);
-}
-
-/* What lies where its data should be is neither data nor a folder that was made for it: nothing is touched, but the
- * folder is made, so that there is a place to mount the disk at. */
-static bool folder_is_missing(const struct config *config) {
-    bool may_begin = config->empty_folder != CONFIG_EMPTY_FOLDER_STOP || config->storage == CONFIG_STORAGE_MEMORY;
-    if (may_begin || !is_missing(config->data, "db") || !is_missing(config->data, CONFIG_NEW_NODE_FILE)) {
-        return false;
-    }
-    (void)folder_make(config->data);
-    log_event(
-        CONFIG_LOG_ERROR, "data-folder-empty",
-        "data=\"%s\" why=\"the data folder has no data and is not marked as a new node's\" do=\"if the disk is not "
-        "mounted or 'data' names the wrong folder, fix that and start the node again, and nothing is lost; if the data "
-        "is gone or this node is new, start it with 'empty-folder refill' to copy the data from the other replicas\"",
-        config->data);
-    return true;
-}
-
 /* Replaying the journal or reading the metadata can meet a damaged table, which reopening the leaf repairs. The node's
  * leaf is NULL afterwards if it cannot be opened. */
 static enum leaf_status open_store(struct stage *stage, struct store_opening *opening, bool *ret_needs_migration) {
@@ -223,9 +200,6 @@ static bool mark_format(const struct stage *stage) {
 static int open_leaf(struct stage *stage) {
     struct node *node = &stage->node;
     const struct config *config = stage->config;
-    if (folder_is_missing(config)) {
-        return EXIT_CODE_FAILURE;
-    }
     struct store_opening opening = {
         .node = config->node,
         .cluster = config->secrets.cluster,
@@ -453,6 +427,7 @@ static void set_losses(struct shard_options *options, const struct stage *stage)
     options->unverified = &birth->unverified;
     options->refill_cause = birth->refill_cause;
     options->had_earlier_store = store_marker_check(stage->config, birth->lineage.store);
+    options->must_be_new = stage->node.must_be_new;
     options->exclusion = buffer_view(&birth->exclusion);
     options->horizon = birth->horizon;
     options->horizon_lists = buffer_view(&birth->horizon_lists);
@@ -724,10 +699,14 @@ static int run_above_leaf(struct stage *stage) {
         (void)node_leaf_close(node->leaf);
         return code;
     }
+    empty_folder_end_permission(config);
     code = run_loops(stage);
     password_thread_stop(node->passwords);
     release_loops(stage);
     int storage_code = end_storage(stage);
+    if (node->must_be_new && atomic_load(&node->is_rolled_back)) {
+        empty_folder_reject_store(config);
+    }
     return code != 0 ? code : storage_code;
 }
 
@@ -744,6 +723,11 @@ static void idle_after_leaving(struct stage *stage) {
 }
 
 static int run_listening(struct stage *stage) {
+    const enum empty_folder_verdict verdict = empty_folder_check(stage->config);
+    if (verdict == EMPTY_FOLDER_STOP) {
+        return EXIT_CODE_FAILURE;
+    }
+    stage->node.must_be_new = verdict == EMPTY_FOLDER_START_IF_NEW;
     if (!listen_for_all(stage)) {
         return listening_is_unwanted() ? 0 : EXIT_CODE_FAILURE;
     }

@@ -20,7 +20,6 @@ import importlib.machinery
 import importlib.util
 import os
 import random
-import shutil
 import statistics
 import sys
 import threading
@@ -352,7 +351,7 @@ def wiped():
         # Everything is everywhere before the disk goes: an owner that was slow is not what is tried here.
         eventually(lambda: all(met_all(node) for node in cluster.nodes), 120, "the owners met")
         third.kill()
-        shutil.rmtree(third.folder)
+        third.replace_disk()
         is_over = threading.Event()
         # The reads repair what they find missing, so there are keys that nobody reads.
         readers = [Reader(third, range(0, count, 2), is_over) for _ in range(4)]

@@ -351,6 +351,13 @@ class Node:
         with open(self.config, "w", encoding="utf-8") as file:
             file.write(text)
 
+    def replace_disk(self):
+        """Deletes the data of a stopped node, and lets the node start without it, as an operator does."""
+        shutil.rmtree(self.folder, ignore_errors=True)
+        os.mkdir(self.folder, 0o700)
+        with open(os.path.join(self.folder, "new-node"), "wb"):
+            pass
+
     def signal(self, number):
         self.process.send_signal(number)
 

@@ -222,7 +222,6 @@ static void write_config(struct buffer *text, const struct dev_cluster *cluster,
     /* The nodes share one machine or cgroup, and each would otherwise size its cache as if it were alone. */
     buffer_printf(text, "object-buffer %llumb\n",
                   (unsigned long long)(memory_of_machine() / 3 / cluster->node_count >> 20) + 1);
-    buffer_printf(text, "empty-folder stop\n");
     buffer_printf(text, "redis-mode %s\n", shape->redis_mode != NULL ? shape->redis_mode : "standalone");
     for (uint32_t i = 0; i < cluster->node_count; i++) {
         buffer_printf(text, "member %s %s%slocal 1 127.0.0.1:%u 127.0.0.1:%u\n", birth->nodes[i],
@@ -259,14 +258,12 @@ static bool make_node(struct dev_cluster *cluster, const struct birth *birth, co
                       uint32_t own) {
     struct dev_node *node = &cluster->nodes[own];
     (void)node_id_from_text(birth->nodes[own], &node->id);
-    char path[PATH_MAX];
     struct buffer text = {0};
     write_config(&text, cluster, birth, shape, own);
     const bool is_written =
         make_folder(cluster, node->folder) && write_file(cluster, node->config_path, buffer_view(&text));
     buffer_release(&text);
-    return is_written && make_folder(cluster, join(path, node->folder, "data")) &&
-           write_file(cluster, join(path, node->folder, "data/" CONFIG_NEW_NODE_FILE), VIEW(NEW_NODE_TEXT));
+    return is_written;
 }
 
 static bool is_there(const struct dev_node *node, const char *name) {
@@ -278,7 +275,7 @@ static bool is_there(const struct dev_node *node, const char *name) {
 static bool check_folders(struct dev_cluster *cluster) {
     for (uint32_t i = 0; i < cluster->node_count; i++) {
         const struct dev_node *node = &cluster->nodes[i];
-        if (is_there(node, "data/db") || (is_there(node, "data") && !is_there(node, "data/" CONFIG_NEW_NODE_FILE))) {
+        if (is_there(node, "data")) {
             return fail(cluster, EXIT_CODE_FAILURE,
                         "%s has data, but %s/cluster is missing, so it may belong to another cluster: choose another "
                         "--data folder",

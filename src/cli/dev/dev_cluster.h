@@ -14,11 +14,6 @@ enum { DEV_DYNAMODB_PORT_STEP = 2000 };
 /* A node's unix-socket, in its folder. */
 #define SOCKET_NAME "clients.sock"
 
-/* The contents of CONFIG_NEW_NODE_FILE. */
-#define NEW_NODE_TEXT                                                                                                  \
-    "This file marks the data folder of a new Gramme node. With 'empty-folder stop', a node refuses to start in an "   \
-    "empty folder that lacks this file.\n"
-
 enum { DEV_NODES_MOST = 64, DEV_ERROR_SIZE = PATH_MAX + 512 };
 
 /* What was asked for on the command line. Zero and NULL: not said. */

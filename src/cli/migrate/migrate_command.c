@@ -63,7 +63,7 @@ const struct command command_migrate = {
             "the command is interrupted, run it again.\n"
             "\n"
             "  --accept-missing   go on without members whose folders are lost for good;\n"
-            "                     start those members with empty folders afterwards\n"
+            "                     afterwards, refill them as after a failed disk\n"
             "\n"
             "Example:\n"
             "  gramme migrate node1/data node2/data node3/data\n",

@@ -387,10 +387,11 @@ static int make_data(struct new_nodes *nodes, const struct new_node *node) {
     char known[PATH_MAX];
     char data[2 * PATH_MAX];
     char marker_path[2 * PATH_MAX + 16];
+    const struct view text = VIEW("This file lets a Gramme node start once without data. The node then removes it.\n");
     name_data(nodes, node, known);
     (void)snprintf(data, sizeof(data), "%s%s", node->staged, known);
     (void)snprintf(marker_path, sizeof(marker_path), "%s/%s", data, CONFIG_NEW_NODE_FILE);
-    return folder_make(data) && folder_write_file(marker_path, VIEW(NEW_NODE_TEXT))
+    return folder_make(data) && folder_write_file(marker_path, text)
                ? EXIT_CODE_OK
                : new_nodes_fail(nodes, EXIT_CODE_FAILURE, "cannot create %.4000s: %s", data, strerror(errno));
 }

@@ -60,7 +60,9 @@ static bool is_other_store_of_new(const struct lineage *own, const struct witnes
 
 bool witness_judge(struct shard *shard, struct member_index member, const struct witnessed *remembered) {
     struct witness *witness = shard->witness;
+    const bool began_empty = is_other_store_of_new(&shard->options.lineage, remembered);
     bool is_rolled_back = lineage_is_rolled_back(&shard->options.lineage, remembered) && !MUTANT(ROLLED_BACK_SERVES);
+    is_rolled_back = is_rolled_back || (began_empty && shard->options.must_be_new);
     if (is_rolled_back && !shard->is_rolled_back) {
         shard->is_rolled_back = true;
         const struct storage *storage = &shard->options.storage;
@@ -71,7 +73,7 @@ bool witness_judge(struct shard *shard, struct member_index member, const struct
                                        : "the peer has seen this node with newer data than it has now");
     }
     if (!is_rolled_back) {
-        witness->began_empty = witness->began_empty || is_other_store_of_new(&shard->options.lineage, remembered);
+        witness->began_empty = witness->began_empty || began_empty;
         learn_of_stores_before(shard, remembered);
     }
     return !is_rolled_back;

@@ -19,6 +19,9 @@
  * is in doubt until the other owners were met, its hints go, and what was deleted since may come back. Names of stores
  * that a node had before are remembered too, since they are not to come back.
  *
+ * An empty store counts as rolled back too, unless the operator has allowed the node to start without its data. The
+ * node then stops before it tells a member of the new store, so the original one stays valid (server/empty_folder.h).
+ *
  * Who joined since the node got its present store knows of that alone, and would take a copy of an earlier one for a
  * later: so a node passes on, with its BOUND, what its greetings told it of stores that it had before. (Found by a
  * seed.)

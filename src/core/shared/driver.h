@@ -78,6 +78,7 @@ struct shard_options {
     bool is_refilling; /* store_birth.doubts_all: no absence here may be believed until exchange has filled it */
     enum refill_cause refill_cause; /* store_birth.refill_cause */
     bool had_earlier_store;         /* something outside the store says that this node had another one before */
+    bool must_be_new;               /* the node stops if a member remembers another store of it (members/witness.h) */
     struct view exclusion;          /* store_birth.exclusion: lent for shard_new() only */
     struct view incidents;          /* store_birth.incidents: lent for shard_new() only */
     struct view data_loss;          /* store_birth.data_loss: lent for shard_new() only */

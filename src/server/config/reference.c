@@ -142,11 +142,13 @@ static const struct description storage[] = {
     {"empty-folder",
      .text = "What the node does when it starts and finds no data. The disk may have been replaced, but it may also "
              "just not be mounted.\n"
-             "With `stop`, the node refuses to start, unless the folder has a file named `" CONFIG_NEW_NODE_FILE
-             "`. `gramme init` and `gramme dev` choose `stop` and create that file. With `refill`, the node starts "
-             "empty and copies its data from the other replicas. `recover` refills too, and also declares that the "
-             "node is not new, so an empty folder counts as lost data even if no other member remembers the node. See "
-             "[Troubleshooting](../operations/troubleshooting.md)."},
+             "With `auto`, a new node starts, and a node that is known to have had data refuses to. With `stop`, which "
+             "`gramme init` writes, a new node refuses too. In both cases, a file named `" CONFIG_NEW_NODE_FILE
+             "` in the data folder allows one start, and `gramme init` creates it.\n"
+             "With `refill`, the default with `discovery`, the node always starts, and copies its data from the other "
+             "replicas. `recover` refills too, and also declares that the node is not new, so an empty folder counts "
+             "as lost data even if nothing else remembers the node. See "
+             "[Troubleshooting](../operations/troubleshooting.md#a-data-folder-is-empty)."},
     {"accept-older-data", .text = "Lets the node start with a data folder that is older than what the other members "
                                   "last saw from it, such as a restored disk snapshot. Keys that were deleted in the "
                                   "meantime can come back. Use it for one start, then remove the line."},
@@ -215,7 +217,8 @@ static const struct description network[] = {
      .text =
          "The port for Redis Cluster clients is this far above the client port. There the node behaves like a Redis "
          "Cluster node, and answers `MOVED` for keys that it does not store. A node does not start if that port is "
-         "taken or above 65535. 0 opens no second port, and needs `redis-mode single` or `answers-for node`. Use "
+         "taken or above 65535. 0 opens no second port; with several members, that needs `redis-mode single` or "
+         "`answers-for node`. Use "
          "the same value on all nodes."},
     {"answers-for",
      .text = "What `SCAN`, `KEYS`, `DBSIZE`, `RANDOMKEY` and `PUBSUB` cover on the ordinary client port: the whole "

@@ -17,7 +17,7 @@ const char *const log_level_names[] = {"debug", "info", "warning", "error", NULL
 static const char *const answers_for_names[] = {"node", "cluster", NULL};
 const char *const redis_mode_names[] = {"cluster", "standalone", "single", NULL};
 static const char *const ordering_names[] = {"bulk", "strict", "per-key", NULL};
-static const char *const empty_folder_names[] = {"refill", "stop", "recover", NULL};
+static const char *const empty_folder_names[] = {"auto", "stop", "refill", "recover", NULL};
 static const char *const demand_names[] = {"no", "optional", "yes", NULL};
 static const char *const naming_names[] = {"off", "uri", NULL};
 static const char *const peers_names[] = {"no", "accept", "prefer", "require", NULL};
@@ -47,7 +47,6 @@ struct setting {
     bool is_required;
     bool has_passwords; /* read_line() expands the variables, and takes any bytes */
     bool is_live;       /* shards may be told another value (CONFIG SET), so they show it */
-    const char *hint;   /* what the line would change for a configuration that doesn't have it: config_hints() */
 };
 
 /* --- Kinds ------------------------------------------------------------------------------------------------------- */
@@ -363,10 +362,7 @@ static const struct setting settings[] = {
     {"log-level", CHOICE(config.log_level, log_level_names, CONFIG_LOG_INFO)},
     {"debug-commands", YES(config.debug_commands)},
     {"insecure-bind", YES(config.insecure_bind)},
-    {"empty-folder", CHOICE(config.empty_folder, empty_folder_names, CONFIG_EMPTY_FOLDER_REFILL),
-     .hint =
-         "if the data folder is empty, for example because its disk is not mounted, the node starts without data and "
-         "later rejects the original folder as outdated; add 'empty-folder stop' to make it refuse to start instead"},
+    {"empty-folder", CHOICE(config.empty_folder, empty_folder_names, CONFIG_EMPTY_FOLDER_AUTO)},
     {"accept-older-data", YES(config.accepts_older_data)},
 };
 
@@ -577,12 +573,4 @@ bool config_has_setting(const struct config *config, const char *setting) {
     size_t at = settings_index_of(view_of_string(setting));
     ENSURE(at < SETTING_COUNT);
     return config->is_set[at];
-}
-
-void config_hints(const struct config *config, void (*emit)(void *context, struct view hint), void *context) {
-    for (size_t i = 0; i < SETTING_COUNT; i++) {
-        if (settings[i].hint != NULL && !config->is_set[i]) {
-            emit(context, view_of_string(settings[i].hint));
-        }
-    }
 }

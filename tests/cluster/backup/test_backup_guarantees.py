@@ -2,7 +2,6 @@
 
 import os
 import random
-import shutil
 import sys
 import tarfile
 import tempfile
@@ -113,7 +112,7 @@ def test_a_restore_names_the_last_backup_from_before_a_rebuild():
         run(cluster.nodes[0], [["SET", "key", 1]])
         good = collect(cluster, folder)["path"]
         cluster.nodes[0].kill()
-        shutil.rmtree(cluster.nodes[0].folder)
+        cluster.nodes[0].replace_disk()
         cluster.start()
         newest = collect(cluster, folder)["path"]
         (finding,) = restore(cluster, folder, code=1)["missing"]

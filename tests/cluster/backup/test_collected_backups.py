@@ -106,7 +106,7 @@ def test_keep_spares_foreign_folders_and_the_backups_from_before_a_rebuild():
         good = collect(cluster, folder, "--keep", 1)
         assert good["removed"] == [first["path"]] and os.path.exists(foreign), good
         node.kill()
-        shutil.rmtree(node.folder)
+        node.replace_disk()
         cluster.start()
         empty = collect(cluster, folder, "--keep", 1)
         assert empty["removed"] == [] and "cluster-rebuilt" in kinds(empty["notes"]), empty

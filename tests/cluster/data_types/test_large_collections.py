@@ -6,7 +6,6 @@ ELEMENTS=1000000 sets the size of the hash in which one element differs; it is 3
 import collections
 import contextlib
 import os
-import shutil
 import sys
 import threading
 import types
@@ -120,7 +119,7 @@ def start(cluster, nodes):
 
 def wipe(cluster, node):
     node.kill()
-    shutil.rmtree(node.folder)
+    node.replace_disk()
     start(cluster, [node])
 
 

@@ -1,7 +1,6 @@
 """Faults cost neither a write nor a value: fallbacks stand in and bring home what they kept, and a node that lost its
 disk is filled again without anybody reading, believed by nobody before."""
 
-import shutil
 import sys
 
 from harness import DETECTING, Cluster, ReplyError, encode, replies, run_tests, wait_until
@@ -88,7 +87,7 @@ def test_a_wiped_node_is_filled_by_exchange_and_its_absences_count_for_nothing()
         wait_until(lambda: cluster_info(third, "gramme_partitions_met") == cluster_info(third, "gramme_partitions_owned"),
                    "the owners met")
         third.kill()
-        shutil.rmtree(third.folder)
+        third.replace_disk()
         third.start()
         cluster.wait_ready()
         with third.connect() as connection:
@@ -226,7 +225,7 @@ def test_keyspaces_are_changed_on_every_node_and_outlive_it():
             other.command("GRAMME.PUT", "last:k", "b")  # neither has seen the other's
             assert len(one.command("GRAMME.GET", "last:k", "R", "3")) == 2  # the context, and one value
         nodes[2].kill()
-        shutil.rmtree(nodes[2].folder)  # it is told again, though its configuration says nothing of it
+        nodes[2].replace_disk()  # it is told again, though its configuration says nothing of it
         nodes[2].start()
         cluster.wait_ready()
         wait_until(lambda: keyspaces(nodes[2])[0] == 3, "the wiped node has the keyspaces")

@@ -1,7 +1,6 @@
 """Writes with contexts while nodes die, networks part and disks are lost: no acknowledged value is missing, none that
 was replaced comes back, and no key has more siblings than were written side by side."""
 
-import shutil
 import sys
 
 from faults.test_partitions import check, settle
@@ -58,7 +57,7 @@ def test_what_two_disks_of_three_keep_outlives_the_death_of_all_and_the_third_di
         wait_until(lambda: all(met_all(node) for node in cluster.nodes), "the owners met")
         loads[0].advance(RATE)
         kill_all(cluster, loads)
-        shutil.rmtree(cluster.nodes[1].folder)
+        cluster.nodes[1].replace_disk()
         cluster.start()
         histories = [load.stop() for load in loads]
         settle(cluster)

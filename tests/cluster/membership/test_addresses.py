@@ -1,6 +1,5 @@
 """A node's addresses change, and its id stays: told in its own configuration only, all others find it again."""
 
-import shutil
 import sys
 
 from harness import DEV_MOVED_PORT_OFFSET, PEER_PORT_OFFSET, Cluster, run_tests, wait_until
@@ -119,7 +118,7 @@ def test_an_empty_node_at_a_new_address_finds_a_seed_that_has_moved():
         use_all(cluster, "before")
         move(cluster, seed, 2, [seed])
         old, new = move(cluster, node, 2, [])
-        shutil.rmtree(node.folder)
+        node.replace_disk()
         cluster.write_config(node, {}, [seed])
         cluster.start()
         check_all(cluster, old, new)

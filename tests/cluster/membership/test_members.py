@@ -4,7 +4,6 @@ import json
 import os
 import pty
 import select
-import shutil
 import signal
 import subprocess
 import sys
@@ -150,7 +149,7 @@ def test_a_wiped_member_learns_who_it_was():
             for number in range(500):
                 connection.command("SET", f"key{number}", f"value{number}")
         newcomer.kill()
-        shutil.rmtree(newcomer.folder)
+        newcomer.replace_disk()
         newcomer.start()
         cluster.wait_ready(nodes=[newcomer])
         assert told(newcomer)["version"] == told(first)["version"]

@@ -187,7 +187,6 @@ def test_nodes_whose_disks_are_not_mounted_stop_and_lose_nothing():
         others[0].wait_reachable(2)
         write(others[0], "late")
         for node in others:
-            cluster.write_config(node, {"empty-folder": "stop"})
             lose_folder(node)
         for _ in range(2):
             for node in others:
@@ -213,7 +212,7 @@ def test_a_node_whose_data_is_lost_is_refilled_at_a_word():
         shutil.rmtree(lost.folder)
         cluster.write_config(lost, {"empty-folder": "stop"})
         lost.start()
-        assert lost.process.wait(WAIT_SECONDS) == 1 and "start it with 'empty-folder refill'" in lost.log_text()
+        assert lost.process.wait(WAIT_SECONDS) == 1 and f"create the empty file {lost.folder}/new-node" in lost.log_text()
         cluster.write_config(lost, {"empty-folder": "refill"})
         lost.start()
         cluster.wait_ready()
@@ -237,6 +236,7 @@ def test_a_folder_that_is_suddenly_empty():
         for node in others:
             node.kill()
             os.rename(node.folder, node.folder + ".disk")
+            cluster.write_config(node, {"empty-folder": "refill"})
         first.resume()
         for node in others:
             node.start()

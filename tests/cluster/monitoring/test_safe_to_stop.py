@@ -1,7 +1,6 @@
 """The command and the route agree on which node may be stopped, and the metrics show what holds on to disk space."""
 
 import json
-import shutil
 import sys
 
 from harness import Cluster, run_tests, wait_until
@@ -64,7 +63,7 @@ def test_a_replica_that_is_catching_up_does_not_count():
         cluster.kill(absent)
         await_verdict(healthy)
         wiped.kill()
-        shutil.rmtree(wiped.folder)
+        wiped.replace_disk()
         wiped.start()
         wait_until(lambda: any(member["client"] == address(wiped) and "began-empty" in member["troubles"]
                                for member in json.loads(healthy.ask("GRAMME.MEMBERS"))["members"]), "it has reported")

@@ -2,7 +2,6 @@
 
 import contextlib
 import json
-import shutil
 import sys
 import threading
 
@@ -192,7 +191,7 @@ def test_a_node_moves_to_another_zone_while_clients_write():
         wait_until(write_until_settled, "the change is over")
         # Its file still names the old zone, which must not matter even with an empty disk.
         moved.stop()
-        shutil.rmtree(moved.folder)
+        moved.replace_disk()
         moved.start()
         wait_healthy(first)
         members = {member["id"]: (member["zone"], member["replicas"]) for member in told(moved)["members"]}

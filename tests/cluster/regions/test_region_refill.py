@@ -1,6 +1,5 @@
 """What the operator's commands say while a region lacks data. tests/scenarios/lost_data covers the protocol."""
 
-import shutil
 import subprocess
 import sys
 import tempfile
@@ -46,7 +45,7 @@ def test_a_wiped_region_is_not_healthy_and_gives_no_complete_backup():
         wait_healthy(east)
         cluster.separate()
         west.kill()
-        shutil.rmtree(west.folder)
+        west.replace_disk()
         west.start()
         wait_until(lambda: "only other regions have" in west.log_text(), "west says what it waits for")
         assert gramme(west, "cluster", "wait-healthy", "--local", "--timeout", "0")[0] == 1

@@ -3,7 +3,6 @@
 import http.client
 import os
 import re
-import shutil
 import subprocess
 import sys
 import time
@@ -64,7 +63,7 @@ def count_keys(node):
 
 def wipe(node, whole_machine=True):
     node.kill()
-    shutil.rmtree(node.folder, ignore_errors=True)
+    node.replace_disk()
     if whole_machine and os.path.exists(node.config + ".store"):
         os.remove(node.config + ".store")
 

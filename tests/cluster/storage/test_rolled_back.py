@@ -65,7 +65,7 @@ def test_a_node_that_was_put_back_stops_and_says_what_to_do():
         assert third.log_text().count("event=data-rolled-back") == 2
         for node in cluster.nodes[:2]:
             assert values_through(node, "deleted") == [None] * KEYS
-        shutil.rmtree(third.folder)
+        third.replace_disk()
         third.start()
         cluster.wait_ready()
         wait_until(lambda: has_met_all(third), "it is filled by the others")

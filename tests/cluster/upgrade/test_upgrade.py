@@ -2,7 +2,6 @@
 by side, and links between them speak what both know."""
 
 import os
-import shutil
 import subprocess
 import sys
 
@@ -101,7 +100,7 @@ def test_a_finished_upgrade_outlives_restarts_and_excludes_the_older_protocol():
             ended = subprocess.run([BINARY, "server", "--config", last.config], stdout=subprocess.PIPE, text=True,
                                    stderr=subprocess.STDOUT, timeout=60, check=False)
             assert ended.returncode != 0 and event in ended.stdout and "cluster version" in ended.stdout, ended
-            shutil.rmtree(last.folder)
+            last.replace_disk()
 
 
 def test_a_restarted_node_has_all_features_while_a_member_is_down():

@@ -133,7 +133,7 @@ static void test_foreign_folders(void **state) {
     assert_int_equal(system(path), 0);
     uint32_t port = free_port();
     expect_open(folder, (struct dev_shape){.base_port = port}, EXIT_CODE_OK, NULL);
-    snprintf(path, sizeof(path), "rm '%s/cluster' && test -f '%s/node2/data/new-node'", folder, folder);
+    snprintf(path, sizeof(path), "rm '%s/cluster'", folder);
     assert_int_equal(system(path), 0);
     expect_open(folder, (struct dev_shape){.base_port = port}, EXIT_CODE_OK, NULL); /* the first try was cut short */
     snprintf(path, sizeof(path), "echo hello > '%s/cluster'", folder);

@@ -125,6 +125,7 @@ static void start_node(struct cluster *cluster, int index) {
     assert_true(cluster->pids[index] >= 0);
     if (cluster->pids[index] == 0) {
         (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+        (void)setenv("XDG_STATE_HOME", cluster->folder, 1); /* keeps the store markers out of the home folder */
         if (!config_parse(view_of_string(text), "test", &config, &error)) {
             _exit(3);
         }
