@@ -28,6 +28,7 @@ static void set_environment(uint32_t port, bool is_insecure) {
     (void)snprintf(text, sizeof(text), "%u", port + DEV_DYNAMODB_PORT_STEP);
     (void)setenv("GRAMME_DYNAMODB_PORT", text, AS_DEFAULT);
     (void)setenv("GRAMME_DYNAMODB_TABLES_GROW", "yes", AS_DEFAULT);
+    (void)setenv("GRAMME_MOVED_PORT_OFFSET", "0", AS_DEFAULT);
     (void)setenv("GRAMME_SHARDS", "1", AS_DEFAULT);
     (void)setenv("GRAMME_REDIS_MODE", "single", AS_DEFAULT);
 }

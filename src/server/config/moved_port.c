@@ -66,7 +66,8 @@ bool finish_moved_port(struct parser *parser) {
     const uint32_t offset = config->moved_port_offset;
     parser->line = settings_line_of(parser, "moved-port-offset");
     if (offset == 0) {
-        return config->answers_for == CONFIG_ANSWERS_FOR_NODE || config->redis_mode == REDIS_MODE_SINGLE ||
+        const bool is_alone = config->member_count == 1 && config->seed_count == 0;
+        return is_alone || config->answers_for == CONFIG_ANSWERS_FOR_NODE || config->redis_mode == REDIS_MODE_SINGLE ||
                parser_fail(parser, "without their own port, Redis Cluster clients would count each key once for every "
                                    "node; remove 'moved-port-offset 0', or add 'redis-mode single' if you have no such "
                                    "clients, or 'answers-for node' if you have no others");

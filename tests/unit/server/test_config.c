@@ -329,6 +329,7 @@ static void test_the_port_for_cluster_clients(void **state) {
            "remove 'moved-port-offset 0', or add 'redis-mode single' if you have no such clients, or 'answers-for "
            "node' if you have no others");
     static const char *const legal[] = {
+        HEAD "moved-port-offset 0\n" MEMBER2,
         HEAD "moved-port-offset 0\nredis-mode single\n" TAIL,
         HEAD "moved-port-offset 0\nanswers-for node\n" TAIL,
         HEAD MEMBER2 "member " ID1 " a 1 127.0.0.2:12002 127.0.0.2:17002\n",
