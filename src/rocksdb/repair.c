@@ -118,7 +118,7 @@ static char *start_with_empty_folder(struct rocksdb_leaf *leaf) {
                    name_kept_folder(leaf, kept));
     (void)snprintf(parent, sizeof(parent), "%s/..", leaf->path);
     rocksdb_leaf_close_database(leaf);
-    int number = rename(leaf->path, kept) == 0 && mkdir(leaf->path, 0755) == 0 ? journal_sync_folder(parent) : errno;
+    int number = rename(leaf->path, kept) == 0 && mkdir(leaf->path, 0700) == 0 ? journal_sync_folder(parent) : errno;
     return number == 0 ? note_loss(leaf, line) : rocksdb_leaf_error("cannot set the damaged folder aside", number);
 }
 

@@ -1,8 +1,12 @@
 #include "server/secrecy.h"
 
 #include "base/codec.h"
+#include "server/config/discovery.h"
 #include "server/log.h"
 
+#include <dirent.h>
+#include <fnmatch.h>
+#include <ftw.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -69,4 +73,81 @@ void secrecy_check(const struct config *config) {
     if (config->tls.key[0] != '\0') {
         check_file(config->tls.key, "this private key, which identifies the node");
     }
+}
+
+/* ---- the data folder ---- */
+
+enum { NOT_OWNER = S_IRWXG | S_IRWXO };
+
+static bool matches_any(const char *const *patterns, const char *name) {
+    while (*patterns != NULL && fnmatch(*patterns, name, 0) != 0) {
+        patterns++;
+    }
+    return *patterns != NULL;
+}
+
+static void remove_permissions(const char *path, mode_t mode, mode_t unwanted) {
+    if ((mode & unwanted) != 0) {
+        (void)chmod(path, mode & ALLPERMS & ~unwanted);
+    }
+}
+
+static int close_entry(const char *path, const struct stat *about, int kind, struct FTW *position) {
+    (void)position;
+    if (kind != FTW_SL && kind != FTW_NS) {
+        remove_permissions(path, about->st_mode, NOT_OWNER);
+    }
+    return 0;
+}
+
+/* The store itself may be a symbolic link. Links inside it are not followed. */
+static bool close_store(const char *path) {
+    enum { OPEN_FOLDERS_MAX = 8 };
+    char real[PATH_MAX];
+    struct stat about;
+    if (realpath(path, real) == NULL) {
+        return true;
+    }
+    (void)nftw(real, close_entry, OPEN_FOLDERS_MAX, FTW_PHYS);
+    return stat(real, &about) != 0 || (about.st_mode & S_IXOTH) == 0 || !is_reached_by_others(real);
+}
+
+/* The permissions that the data folder can do without. It can be a shared folder such as /srv, whose mode is not the
+ * node's to change. */
+static mode_t unneeded_permissions(DIR *folder, const char *const *stores) {
+    static const char *const others[] = {
+        ".", "..", "lost+found", CONFIG_NEW_NODE_FILE, DISCOVERY_GENERATION_FILE, DISCOVERY_TLS_FOLDER, NULL};
+    mode_t unneeded = NOT_OWNER;
+    for (const struct dirent *entry; (entry = readdir(folder)) != NULL;) {
+        struct stat about;
+        if (fstatat(dirfd(folder), entry->d_name, &about, 0) == 0 && S_ISSOCK(about.st_mode)) {
+            unneeded &= ~(mode_t)S_IXGRP;
+        } else if (!matches_any(stores, entry->d_name) && !matches_any(others, entry->d_name)) {
+            return 0;
+        }
+    }
+    return unneeded;
+}
+
+bool secrecy_close_data(const char *data) {
+    static const char *const stores[] = {"db", "db.damaged-*", "db.rejected", "db.unused", "removed-[0-9]*", NULL};
+    struct stat about;
+    DIR *folder = opendir(data);
+    if (folder == NULL) {
+        char path[PATH_MAX];
+        (void)snprintf(path, sizeof(path), "%s/db", data);
+        return close_store(path);
+    }
+    if (fstat(dirfd(folder), &about) == 0 && (about.st_mode & S_ISVTX) == 0) {
+        remove_permissions(data, about.st_mode, unneeded_permissions(folder, stores));
+    }
+    rewinddir(folder);
+    bool is_closed = true;
+    for (const struct dirent *entry; (entry = readdir(folder)) != NULL;) {
+        char path[PATH_MAX];
+        (void)snprintf(path, sizeof(path), "%s/%s", data, entry->d_name);
+        is_closed = (!matches_any(stores, entry->d_name) || close_store(path)) && is_closed;
+    }
+    (void)closedir(folder);
+    return is_closed;
 }

@@ -217,6 +217,9 @@ static int open_leaf(struct stage *stage) {
     if (status != LEAF_DONE) {
         log_event(CONFIG_LOG_ERROR, "data-unreadable", "data=\"%s\"", config->data);
         code = EXIT_CODE_FAILURE;
+    } else if (config->storage != CONFIG_STORAGE_MEMORY && !secrecy_close_data(config->data)) {
+        log_event(CONFIG_LOG_ERROR, "data-unusable", "data=\"%s\" why=\"" SECRECY_DATA_IS_OPEN "\"", config->data);
+        code = EXIT_CODE_CONFIGURATION;
     } else if (needs_migration) {
         log_event(CONFIG_LOG_ERROR, "data-needs-migration", "data=\"%s\" " OLD_DATA_ADVICE, config->data);
         code = EXIT_CODE_CONFIGURATION;

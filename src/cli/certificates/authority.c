@@ -59,8 +59,9 @@ static bool copy_unless_there(const char *from, const char *to, struct certifica
     }
     file = fopen(to, "wex");
     bool is_written = file != NULL && fwrite(text, 1, size, file) == size;
-    if (file != NULL && fclose(file) != 0) {
-        is_written = false;
+    if (file != NULL) {
+        (void)fchmod(fileno(file), 0644); /* a certificate is public, whatever the umask */
+        is_written = fclose(file) == 0 && is_written;
     }
     return is_written || certificate_fail(ret_error, "cannot write %s: %s", to, strerror(errno));
 }

@@ -195,6 +195,7 @@ bool certificate_write_file(const char *path, mode_t mode, const EVP_PKEY *key, 
         return errno == EEXIST ? certificate_fail(ret_error, "%s already exists and will not be overwritten", path)
                                : certificate_fail(ret_error, "cannot write %s: %s", path, strerror(errno));
     }
+    (void)fchmod(descriptor, mode); /* a certificate is public, whatever the umask */
     FILE *file = fdopen(descriptor, "w");
     ENSURE(file != NULL);
     (void)setvbuf(file, NULL, _IONBF, 0); /* leaves no copy of the key in freed memory */

@@ -5,6 +5,7 @@
 #include "ring/regional_key.h"
 #include "server/backup.h"
 #include "server/old_data.h"
+#include "server/secrecy.h"
 #include "store/object_buffer.h"
 #include "store/seal.h"
 
@@ -192,6 +193,9 @@ bool data_folders_open(struct data_folders *folders, struct job *job, const char
         folders->stores[i].path = paths[i];
         if (!open_and_scan(folders, &folders->stores[i])) {
             return false;
+        }
+        if (!secrecy_close_data(paths[i])) {
+            return job_fail(job, "%s: " SECRECY_DATA_IS_OPEN, paths[i]);
         }
     }
     sort_old_names(folders);
