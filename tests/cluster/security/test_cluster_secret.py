@@ -3,7 +3,6 @@ steps of the handshake."""
 
 import contextlib
 import os
-import shutil
 import socketserver
 import sys
 import threading
@@ -42,7 +41,7 @@ def test_a_member_with_another_secret_is_refused_and_named():
             assert connection.command("GRAMME.GET", "key", "R", "2") is None, "the node reads from the members"
 
         assert odd.stop() == 0
-        shutil.rmtree(odd.folder)
+        odd.replace_disk()
         odd.rewrite_config((wrong, cluster.secret))
         odd.start()
         cluster.wait_ready()
