@@ -305,8 +305,7 @@ static const struct description security[] = {
     {"tls-auth-clients-user", .text = "With `uri`, a client is logged in as the user that its certificate names, and "
                                       "needs no password. `gramme cert client` creates such certificates."},
     {"tls-peers",
-     .default_text = ", but `require` if the node has a certificate and `tls-ca-cert-file`, and its peer address is "
-                     "not on loopback",
+     .default_text = ", but `require` beyond loopback if the node has a certificate and `tls-ca-cert-file`",
      .text = "Whether nodes use TLS with each other. With `accept`, the node connects without TLS and accepts both "
              "kinds of connection. With `prefer`, it connects with TLS and accepts both. With `require`, it uses only "
              "TLS. The two middle values let a running cluster switch to TLS without downtime."},
