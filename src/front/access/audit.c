@@ -1,6 +1,5 @@
 #include "front/access/audit.h"
 
-#include "front/access/secrets.h"
 #include "front/access/users.h"
 #include "front/commands/commands.h"
 #include "front/commands/functions.h"
@@ -10,25 +9,28 @@ enum { ARGUMENT_BYTES_MAX = 256 };
 
 /* ---- the text of a command ---- */
 
-/* Unlike the slow log, the audit trail shows the rules of a user. They have passed validation, so none of them is a
- * mistyped password. Of a library it shows only the first line, which has the name. */
+static struct view rule_shown(struct view rule) {
+    if (view_starts_with(rule, VIEW(">")) || view_starts_with(rule, VIEW("#"))) {
+        return VIEW(">(redacted)");
+    }
+    return view_starts_with(rule, VIEW("<")) || view_starts_with(rule, VIEW("!")) ? VIEW("<(redacted)") : rule;
+}
+
+/* The audit trail shows more than the slow log does. Its commands have passed validation, so no argument is a mistyped
+ * password, and CONFIG GET shows every setting but `requirepass` anyway. The first line of a library has its name. */
 static struct view argument_shown(const struct call *call, size_t place) {
     const struct view argument = call->arguments[place];
     command_handler *run = call->command->run;
-    /* A word after a lone `>` may be the password. */
-    if (run == run_acl_setuser && place > 2 && !view_equal(call->arguments[place - 1], VIEW(">"))) {
-        const struct view marks = VIEW("><#!");
-        const size_t mark = argument.size > 0 ? view_find(marks, argument.data[0]) : marks.size;
-        if (mark == marks.size) {
-            return argument;
-        }
-        return argument.data[0] == '>' || argument.data[0] == '#' ? VIEW(">(redacted)") : VIEW("<(redacted)");
+    if (run == run_acl_setuser && place > 2) {
+        return rule_shown(argument);
+    }
+    if (run == run_config_set && call_is(call, place - 1, VIEW("requirepass"))) {
+        return VIEW("(redacted)");
     }
     if (run == run_function_load) {
         return view_slice(argument, 0, view_find(argument, '\n'));
     }
-    return run == run_function_restore && place == 2 ? VIEW("(payload)")
-                                                     : secret_shown(call->command, call->arguments, place);
+    return run == run_function_restore && place == 2 ? VIEW("(payload)") : argument;
 }
 
 static void append_argument(struct buffer *text, struct view argument) {

@@ -54,6 +54,7 @@ def test_each_change_names_its_client_and_no_secret():
                 ("keyspaces", ["CONFIG", "SET", "maxmemory-policy", "allkeys-lru"], None),
                 ("settings", ["CONFIG", "SET", "slowlog-max-len", "7"], None),
                 ("settings", ["CONFIG", "SET", "slowlog-max-len", "7"], None),
+                ("settings", ["CONFIG", "SET", "storage", "memory", "slowlog-max-len", "8"], None),
                 ("settings", ["CONFIG", "SET", "notify-keyspace-events", "KEA"], None),
                 ("settings", ["CONFIG", "SET", "backup-max-age", "3h"], None),
                 ("settings", ["CONFIG", "REWRITE"], None),
