@@ -9,7 +9,7 @@ import time
 
 from harness import PATIENT, ROOT, Cluster, ReplyError, encode, replies, wait_until
 from support.dynamodb_client import Client, canonical, index, item
-from upgrade.test_old_data import FOLDER, SETTINGS, YEAR_2100_MS, Collections, Data, say
+from upgrade.test_old_data import FOLDER, SETTINGS, YEAR_2100_MS, Collections, Data, say, unpack_nodes
 
 BACKUPS_FOLDER = os.path.join(ROOT, "tests", "cluster", "old_backups")
 LINEARIZABLE_PREFIX = "lin:"
@@ -57,12 +57,7 @@ def unpacked_cluster(name):
         offset_ms = facts["time_ms"] + 60_000 - int(time.time() * 1000)
         count = len(about["nodes"])
         with new_cluster(facts["release"], count, facts["regions"], clock_offsets_ms=[offset_ms] * count) as cluster:
-            archive.extractall(cluster.folder)
-            cluster.cluster_id, cluster.secret = about["cluster_id"], about["secret"]
-            for node, identity in zip(cluster.nodes, about["nodes"]):
-                node.id = identity
-            for node in cluster.nodes:
-                cluster.write_config(node, {})
+            unpack_nodes(archive, cluster)
             yield cluster, facts
 
 

@@ -8,13 +8,14 @@ import contextlib
 import io
 import json
 import os
+import re
 import subprocess
 import sys
 import tarfile
 import tempfile
 import time
 
-from harness import BINARY, ROOT, Cluster, ReplyError, encode, replies, run_tests, wait_until
+from harness import BINARY, PORTS_A_BLOCK, ROOT, Cluster, ReplyError, encode, replies, run_tests, wait_until
 from upgrade.old_collections import LIVE_KEYS, Histories, ask, reference_node
 
 FOLDER = os.path.join(ROOT, "tests", "cluster", "old_data")
@@ -291,17 +292,27 @@ def archive_folders(cluster, name, *more_folders):
                         filter=lambda entry: None if "/LOG" in entry.name or "/OPTIONS" in entry.name else entry)
 
 
+def unpack_nodes(archive, cluster):
+    """Gives the nodes the archive's folders and ids. A node first dials the addresses that its folder remembers, which
+    may now belong to another test, so those are routed to a port of this cluster where nothing listens."""
+    about = json.load(archive.extractfile("about.json"))
+    archive.extractall(cluster.folder)
+    cluster.cluster_id, cluster.secret = about["cluster_id"], about["secret"]
+    for node, identity in zip(cluster.nodes, about["nodes"]):
+        node.id = identity
+    remembered = {address.decode() for member in archive if member.isfile()
+                  for address in re.findall(rb"127\.0\.0\.1:[23]\d{4}", archive.extractfile(member).read())}
+    remembered -= {f"{node.peer_host}:{node.peer_port}" for node in cluster.nodes}
+    closed = f"127.0.0.1:{cluster.nodes[0].peer_port + PORTS_A_BLOCK - 1}"
+    for node in cluster.nodes:
+        cluster.write_config(node, {f"peer-route {address}": closed for address in remembered})
+
+
 @contextlib.contextmanager
 def stopped_cluster(name, settings, dynamodb=False):
     with Cluster(4, start=False, settings=settings, dynamodb=dynamodb) as cluster:
         with tarfile.open(os.path.join(FOLDER, name)) as archive:
-            about = json.load(archive.extractfile("about.json"))
-            archive.extractall(cluster.folder)
-        cluster.cluster_id, cluster.secret = about["cluster_id"], about["secret"]
-        for node, identity in zip(cluster.nodes, about["nodes"]):
-            node.id = identity
-        for node in cluster.nodes:
-            cluster.write_config(node, {})
+            unpack_nodes(archive, cluster)
         yield cluster
 
 
