@@ -85,7 +85,7 @@ struct front_port {
     /* NULL: no key is linearizable, or the front runs the commands of a transaction. */
     const struct keyspace_table *(*keyspace_table)(void *self);
     /* GRAMME.KEYSPACES: appends the whole reply. */
-    void (*keyspaces)(void *self, int protocol, struct buffer *reply);
+    void (*keyspaces)(void *self, bool names_defaults, int protocol, struct buffer *reply);
     /* MONITOR: a line for another thread of the node (front_shown()). An empty one says that this has no monitors. */
     void (*show)(void *self, uint32_t thread, struct view line);
     /* SCRIPT KILL: stops this thread's long scripts, and returns whether there were any. NULL: it runs none. */

@@ -136,9 +136,21 @@ bool keyspace_table_has_leaders(const struct keyspace_table *table) {
     return has_any;
 }
 
+static bool has_quorum_section(const struct keyspace_table *table) {
+    bool has_any = table->replicas != 0;
+    for (size_t i = 0; i < table->count; i++) {
+        has_any = has_any || table->keyspaces[i].is_read_quorum_fixed || table->keyspaces[i].is_write_quorum_fixed;
+    }
+    return has_any;
+}
+
 /* Each optional section of the encoding needs those before it. */
+static bool has_consistency_section(const struct keyspace_table *table) {
+    return keyspace_table_has_leaders(table) || has_quorum_section(table);
+}
+
 static bool has_region_section(const struct keyspace_table *table) {
-    return has_region_options(table) || keyspace_table_has_leaders(table);
+    return has_region_options(table) || has_consistency_section(table);
 }
 
 static bool keyspace_table_is_extended(const struct keyspace_table *table) {
@@ -155,6 +167,27 @@ static void read_consistency(struct reader *reader, struct keyspace *keyspace) {
     const uint8_t byte = read_u8(reader);
     keyspace->consistency = (enum consistency)(byte & ~SWITCHING_BIT);
     keyspace->is_switching = (byte & SWITCHING_BIT) != 0;
+}
+
+enum { READ_FIXED_BIT = 1 << 0, WRITE_FIXED_BIT = 1 << 1 };
+
+static void write_quorum_section(struct buffer *buffer, const struct keyspace_table *table) {
+    write_u8(buffer, table->replicas);
+    for (const struct keyspace *keyspace = table->keyspaces; keyspace < table->keyspaces + table->count; keyspace++) {
+        write_u8(buffer, (uint8_t)((keyspace->is_read_quorum_fixed ? READ_FIXED_BIT : 0) |
+                                   (keyspace->is_write_quorum_fixed ? WRITE_FIXED_BIT : 0)));
+    }
+}
+
+static void read_quorum_section(struct reader *reader, struct keyspace_table *table) {
+    table->replicas = read_u8(reader);
+    for (struct keyspace *keyspace = table->keyspaces; keyspace < table->keyspaces + table->count; keyspace++) {
+        const uint8_t bits = read_u8(reader);
+        keyspace->is_read_quorum_fixed = (bits & READ_FIXED_BIT) != 0;
+        keyspace->is_write_quorum_fixed = (bits & WRITE_FIXED_BIT) != 0;
+        reader->failed = reader->failed || bits > (READ_FIXED_BIT | WRITE_FIXED_BIT);
+    }
+    reader->failed = reader->failed || table->replicas > LIMIT_REPLICAS;
 }
 
 const char *keyspace_consistency_problem(const struct keyspace *keyspace) {
@@ -216,8 +249,11 @@ void keyspace_table_encode(struct buffer *buffer, const struct keyspace_table *t
     for (size_t i = 0; i < table->count && has_region_section(table); i++) {
         region_options_write(buffer, &table->keyspaces[i].regions);
     }
-    for (size_t i = 0; i < table->count && keyspace_table_has_leaders(table); i++) {
+    for (size_t i = 0; i < table->count && has_consistency_section(table); i++) {
         write_consistency(buffer, &table->keyspaces[i]);
+    }
+    if (has_quorum_section(table)) {
+        write_quorum_section(buffer, table);
     }
 }
 
@@ -247,8 +283,13 @@ bool keyspace_table_decode(struct view bytes, struct keyspace_table *ret_table) 
         read_consistency(&reader, &table.keyspaces[i]);
         reader.failed = reader.failed || !is_legal(&table.keyspaces[i]);
     }
+    const bool has_quorums = reader_left(&reader) > 0;
+    if (has_quorums) {
+        read_quorum_section(&reader, &table);
+    }
     if (!reader_finished(&reader) || count == 0 || has_budgets != keyspace_table_is_extended(&table) ||
-        has_regions != has_region_section(&table) || has_leaders != keyspace_table_has_leaders(&table)) {
+        has_regions != has_region_section(&table) || has_leaders != has_consistency_section(&table) ||
+        has_quorums != has_quorum_section(&table)) {
         return false;
     }
     *ret_table = table;
@@ -312,6 +353,17 @@ static void take_number(uint8_t *number, uint8_t said) {
     *number = said == KEYSPACE_UNCHANGED ? *number : said;
 }
 
+static void take_quorum(uint8_t *quorum, bool *is_fixed, uint8_t said, uint32_t replicas) {
+    if (said != KEYSPACE_UNCHANGED) {
+        *is_fixed = said != KEYSPACE_MAJORITY;
+        *quorum = *is_fixed ? said : majority_of(replicas);
+    }
+}
+
+static bool is_number(uint8_t said) {
+    return said != KEYSPACE_UNCHANGED && said != KEYSPACE_MAJORITY;
+}
+
 /* A change may repeat a quorum that the keyspace has, as a restore does. */
 static bool changes_quorum(const struct keyspace *keyspace, const struct keyspace *said) {
     const uint8_t now[] = {keyspace->read_quorum, keyspace->write_quorum, keyspace->primary_read_quorum,
@@ -320,7 +372,7 @@ static bool changes_quorum(const struct keyspace *keyspace, const struct keyspac
                               said->primary_write_quorum};
     bool differs = false;
     for (size_t i = 0; i < sizeof(now); i++) {
-        differs = differs || (wanted[i] != KEYSPACE_UNCHANGED && wanted[i] != now[i]);
+        differs = differs || (is_number(wanted[i]) && wanted[i] != now[i]);
     }
     return differs;
 }
@@ -352,8 +404,8 @@ static const char *set(struct keyspace_table *table, const struct keyspace_chang
     if (keyspace_is_linearizable(keyspace) && changes_quorum(keyspace, said)) {
         return LINEARIZABLE_QUORUM_ERROR;
     }
-    take_number(&keyspace->read_quorum, said->read_quorum);
-    take_number(&keyspace->write_quorum, said->write_quorum);
+    take_quorum(&keyspace->read_quorum, &keyspace->is_read_quorum_fixed, said->read_quorum, table->replicas);
+    take_quorum(&keyspace->write_quorum, &keyspace->is_write_quorum_fixed, said->write_quorum, table->replicas);
     take_number(&keyspace->primary_read_quorum, said->primary_read_quorum);
     take_number(&keyspace->primary_write_quorum, said->primary_write_quorum);
     keyspace->conflict = (uint8_t)said->conflict == KEYSPACE_UNCHANGED ? keyspace->conflict : said->conflict;
@@ -362,8 +414,8 @@ static const char *set(struct keyspace_table *table, const struct keyspace_chang
     keyspace->max_bytes = said->max_bytes == KEYSPACE_BYTES_UNCHANGED ? keyspace->max_bytes : said->max_bytes;
     region_options_take(&keyspace->regions, &said->regions, change->region_options);
     /* A cluster with fewer members than N has quorums above that already, and can still change other settings. */
-    if ((said->read_quorum != KEYSPACE_UNCHANGED && said->read_quorum > replicas) ||
-        (said->write_quorum != KEYSPACE_UNCHANGED && said->write_quorum > replicas)) {
+    if ((is_number(said->read_quorum) && said->read_quorum > replicas) ||
+        (is_number(said->write_quorum) && said->write_quorum > replicas)) {
         return "ERR read-quorum and write-quorum cannot exceed the number of replicas";
     }
     if (keyspace->primary_read_quorum > keyspace->read_quorum ||

@@ -52,6 +52,8 @@ struct keyspace {
     uint8_t write_quorum;         /* W */
     uint8_t primary_read_quorum;  /* PR: so many of the R are owners; 0: fallbacks count as they come */
     uint8_t primary_write_quorum; /* PW, likewise of the W; R and W themselves make strict quorums */
+    bool is_read_quorum_fixed;    /* it was set to a number, and does not follow N (ring/default_quorums.h) */
+    bool is_write_quorum_fixed;
     enum conflict_rule conflict;
     enum durability durability;
     enum eviction_policy policy;
@@ -60,6 +62,10 @@ struct keyspace {
     enum consistency consistency; /* a linearizable keyspace uses majorities instead of the four quorums */
     bool is_switching;            /* its keys answer BUSY, because its consistency or its home is about to change */
 };
+
+static inline uint8_t majority_of(uint32_t replicas) {
+    return (uint8_t)(replicas / 2 + 1);
+}
 
 static inline bool keyspace_is_linearizable(const struct keyspace *keyspace) {
     return keyspace->consistency == CONSISTENCY_LINEARIZABLE;
@@ -89,6 +95,7 @@ struct keyspace_table {
     uint64_t version; /* 0: as configured; each change by command makes the next (members/keyspaces.h) */
     struct keyspace keyspaces[LIMIT_KEYSPACES]; /* [0] is the default, prefix empty */
     size_t count;
+    uint8_t replicas; /* the N that the default quorums are a majority of; 0: the one that the cluster began with */
 };
 
 /* The table with the default keyspace alone: R=2 W=2 siblings sync. */
@@ -101,15 +108,16 @@ struct view keyspace_prefix(const struct keyspace *keyspace);
 /* `key` is a stored key, which may name a database or a page; `name` is a key as a client writes it. */
 const struct keyspace *keyspace_of_key(const struct keyspace_table *table, struct view key);
 const struct keyspace *keyspace_of_name(const struct keyspace_table *table, struct view name);
-/* Independent of the order in which keyspaces were added, and of the version; peers of one version refuse a link on a
- * mismatch. */
+/* Independent of the order in which keyspaces were added, of the version, and of which quorums are fixed. Peers of one
+ * version refuse a link on a mismatch. */
 struct digest keyspace_table_digest(const struct keyspace_table *table);
 
 void keyspace_table_encode(struct buffer *buffer, const struct keyspace_table *table);
 /* The whole of `bytes`. False: malformed, and *ret_table is untouched. */
 bool keyspace_table_decode(struct view bytes, struct keyspace_table *ret_table);
 
-enum { KEYSPACE_UNCHANGED = 0xff };
+enum { KEYSPACE_UNCHANGED = 0xff, KEYSPACE_MAJORITY = 0xfe /* in place of R or W: the default */ };
+#define KEYSPACE_MAJORITY_NAME   "majority"
 #define KEYSPACE_BYTES_UNCHANGED UINT64_MAX
 
 /* What a command asks of one keyspace: what it doesn't say stays, or is as in the default one where it is new. A
@@ -125,7 +133,8 @@ struct keyspace_change {
 struct keyspace_change keyspace_change_none(void);
 void keyspace_change_encode(struct buffer *buffer, const struct keyspace_change *change);
 bool keyspace_change_decode(struct view bytes, struct keyspace_change *ret_change);
-/* NULL, or the whole error: then the table may be half changed. `replicas`: N, above which no quorum may be. */
+/* NULL, or the whole error: then the table may be half changed. `replicas`: N, above which no quorum may be. The
+ * default quorums become a majority of `table->replicas`. */
 const char *keyspace_table_change(struct keyspace_table *table, const struct keyspace_change *change,
                                   uint32_t replicas);
 /* Compares the keyspaces that have the prefix's keys before and after a change. Returns whether those keys need a

@@ -1,6 +1,7 @@
 #include "ring/regions.h"
 
 #include "base/ensure.h"
+#include "base/numbers.h"
 #include "ring/snapshot.h"
 
 struct region ring_home(const struct ring *ring) {
@@ -41,6 +42,22 @@ uint32_t ring_region_configured_replicas(const struct ring *ring, struct region 
     const struct fold_region *placed = &ring->fold.regions[region.value];
     bool has_only_other = placed->read.member_count == 0 && placed->other.member_count > 0;
     return has_only_other ? placed->other.replica_count : placed->read.replica_count;
+}
+
+static void raise_maximum(struct replica_maximum *most, const struct preferences *placement) {
+    if (placement->length > 0) {
+        most->configured = (uint32_t)max_u64(most->configured, placement->configured);
+        most->placed = (uint32_t)max_u64(most->placed, placement->owners);
+    }
+}
+
+struct replica_maximum ring_replica_maximum(const struct ring *ring) {
+    struct replica_maximum most = {1, 1};
+    for (uint8_t region = 0; region < ring->fold.region_count; region++) {
+        raise_maximum(&most, &ring->regions[region].read);
+        raise_maximum(&most, &ring->regions[region].other);
+    }
+    return most;
 }
 
 bool ring_find_region(const struct ring *ring, struct view name, struct region *ret_region) {

@@ -36,6 +36,15 @@ const char *ring_region_name(const struct ring *ring, struct region region);
 enum region_state ring_region_state(const struct ring *ring, struct region region);
 /* N, whether or not the region has that many members. */
 uint32_t ring_region_configured_replicas(const struct ring *ring, struct region region);
+
+struct replica_maximum {
+    uint32_t configured; /* N */
+    uint32_t placed;     /* N, or the number of members if that is less */
+};
+
+/* The greatest of all regions that have members, in both placements of a move. */
+struct replica_maximum ring_replica_maximum(const struct ring *ring);
+
 bool ring_find_region(const struct ring *ring, struct view name, struct region *ret_region);
 bool ring_has_serving_region(const struct ring *ring, struct view name);
 /* The region of that name if it serves, or else the first one that does. Returns false if none serves. */

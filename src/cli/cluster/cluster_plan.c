@@ -2,6 +2,7 @@
 #include "base/numbers.h"
 #include "cli/remote/remote.h"
 #include "cli/units.h"
+#include "ring/keyspace.h"
 #include "ring/plan.h"
 
 #include <inttypes.h>
@@ -46,20 +47,25 @@ static bool is_linearizable(const struct resp_reply *keyspace) {
     return view_equal(reply_field(keyspace, "consistency")->text, VIEW("linearizable"));
 }
 
+static int64_t quorum_after(const struct resp_reply *keyspace, const char *name, int64_t replicas) {
+    const struct resp_reply *quorum = reply_field(keyspace, name);
+    return quorum->kind == RESP_REPLY_INTEGER ? quorum->integer : majority_of((uint32_t)replicas);
+}
+
 /* Keyspaces whose reads and writes would not meet in one replica of the ring to be, R + W <= n. */
 static void find_keyspaces(struct planning *planning) {
     struct cluster_state *state = planning->state;
-    const struct view words[] = {VIEW("GRAMME.KEYSPACES")};
+    const struct view words[] = {VIEW("GRAMME.KEYSPACES"), VIEW("WITHDEFAULTS")};
     const struct resp_reply *reply = NULL;
     int64_t owners = planning->total.after.replica_count;
     planning->keyspaces = json_array();
-    if (!client_ask(&state->client, words, 1, CLUSTER_TIMEOUT_MS, &reply) || reply->kind != RESP_REPLY_ARRAY) {
+    if (!client_ask(&state->client, words, 2, CLUSTER_TIMEOUT_MS, &reply) || reply->kind != RESP_REPLY_ARRAY) {
         return;
     }
     for (size_t i = 1; i < reply->count; i++) {
         const struct resp_reply *keyspace = &reply->items[i];
-        int64_t reads = reply_field(keyspace, "read-quorum")->integer;
-        int64_t writes = reply_field(keyspace, "write-quorum")->integer;
+        int64_t reads = quorum_after(keyspace, "read-quorum", owners);
+        int64_t writes = quorum_after(keyspace, "write-quorum", owners);
         if (reads + writes <= owners && keyspace->count > 1 && !is_linearizable(keyspace)) {
             json_array_append_new(planning->keyspaces,
                                   json_pack("{s:s%, s:I, s:I}", "prefix", (const char *)keyspace->items[1].text.data,
@@ -205,9 +211,9 @@ static void print_keyspaces(const struct planning *planning) {
         const char *prefix = cluster_text(keyspace, "prefix");
         printf("WARNING: keyspace '%s' would read %" PRIu64 " and write %" PRIu64
                " of %u replicas, so a read may miss the last write. Raise its quorums before you commit:\n"
-               "  redis-cli ... GRAMME.KEYSPACE SET '%s' read-quorum %u write-quorum %u\n",
+               "  redis-cli ... GRAMME.KEYSPACE SET '%s' read-quorum majority write-quorum majority\n",
                prefix, cluster_number(keyspace, "read-quorum"), cluster_number(keyspace, "write-quorum"), owners,
-               prefix, owners / 2 + 1, owners / 2 + 1);
+               prefix);
     }
 }
 

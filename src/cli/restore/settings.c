@@ -1,10 +1,12 @@
 #include "cli/restore/settings.h"
 
+#include "base/numbers.h"
 #include "cli/login.h"
 #include "cli/remote/remote.h"
 #include "front/backup_records.h"
 #include "front/shared_settings.h"
 #include "members/users.h"
+#include "ring/default_quorums.h"
 #include "ring/keyspace_name.h"
 #include "script/function_table.h"
 #include "users/table.h"
@@ -225,11 +227,18 @@ static uint8_t adapt_quorum(uint8_t quorum, struct replica_counts replicas) {
     return quorum < replicas.now ? quorum : (uint8_t)replicas.now;
 }
 
-static struct keyspace adapt(struct keyspace keyspace, struct replica_counts replicas) {
-    keyspace.read_quorum = adapt_quorum(keyspace.read_quorum, replicas);
-    keyspace.write_quorum = adapt_quorum(keyspace.write_quorum, replicas);
-    keyspace.primary_read_quorum = adapt_quorum(keyspace.primary_read_quorum, replicas);
-    keyspace.primary_write_quorum = adapt_quorum(keyspace.primary_write_quorum, replicas);
+static void adapt_pair(uint8_t *quorum, uint8_t *primary, bool is_fixed, struct replica_counts replicas) {
+    *quorum = is_fixed || replicas.now == 0 ? adapt_quorum(*quorum, replicas) : majority_of((uint32_t)replicas.now);
+    *primary = (uint8_t)min_u64(adapt_quorum(*primary, replicas), *quorum);
+}
+
+static struct keyspace adapt(const struct keyspace_table *table, size_t index, struct replica_counts replicas) {
+    enum { DEFAULT_REPLICAS = 3 }; /* for a backup that does not record its N */
+    struct keyspace keyspace = table->keyspaces[index];
+    const uint32_t recorded = table->replicas != 0 ? table->replicas : (uint32_t)replicas.before;
+    default_quorums_mark_others(&keyspace, recorded != 0 ? recorded : DEFAULT_REPLICAS);
+    adapt_pair(&keyspace.read_quorum, &keyspace.primary_read_quorum, keyspace.is_read_quorum_fixed, replicas);
+    adapt_pair(&keyspace.write_quorum, &keyspace.primary_write_quorum, keyspace.is_write_quorum_fixed, replicas);
     return keyspace;
 }
 
@@ -293,9 +302,12 @@ static void change_keyspace(struct restore *sender, const struct keyspace *keysp
 
 /* A cluster with fewer members than N has quorums that it would refuse in a command. Where the backup asks for all the
  * replicas that there are, such a quorum stays, because it applies once the cluster has grown. */
-static int print_quorum(char *text, const char *name, uint8_t quorum, const struct resp_reply *inherited,
+static int print_quorum(char *text, const char *name, uint8_t quorum, bool is_fixed, const struct resp_reply *inherited,
                         uint64_t replicas) {
     enum { OPTION_SIZE = 32 };
+    if (!is_fixed) {
+        return snprintf(text, OPTION_SIZE, "%s " KEYSPACE_MAJORITY_NAME " ", name);
+    }
     const bool stays = quorum == replicas && reply_field(inherited, name)->integer > quorum;
     return stays ? 0 : snprintf(text, OPTION_SIZE, "%s %u ", name, quorum);
 }
@@ -337,8 +349,10 @@ static void set_keyspace(struct restore *sender, const struct keyspace *keyspace
     } else {
         /* Naming the consistency would also let this prefix weaken the keys of a shorter, linearizable one. */
         int size = snprintf(text, sizeof(text), "%s", is_linearizable(inherited) ? "consistency eventual " : "");
-        size += print_quorum(text + size, "read-quorum", keyspace->read_quorum, inherited, replicas);
-        size += print_quorum(text + size, "write-quorum", keyspace->write_quorum, inherited, replicas);
+        size += print_quorum(text + size, "read-quorum", keyspace->read_quorum, keyspace->is_read_quorum_fixed,
+                             inherited, replicas);
+        size += print_quorum(text + size, "write-quorum", keyspace->write_quorum, keyspace->is_write_quorum_fixed,
+                             inherited, replicas);
         (void)snprintf(text + size, sizeof(text) - (size_t)size,
                        "primary-read-quorum %u primary-write-quorum %u conflict %s durability %s",
                        keyspace->primary_read_quorum, keyspace->primary_write_quorum,
@@ -397,7 +411,7 @@ static void restore_keyspaces(const struct restore_settings *settings, enum keys
     const struct resp_reply present =
         reply_copy(ask_for_list(settings->sender, WORDS(VIEW("GRAMME.KEYSPACES"))), &arena);
     for (size_t i = 0; table != NULL && i < table->count; i++) {
-        const struct keyspace keyspace = adapt(table->keyspaces[i], replicas);
+        const struct keyspace keyspace = adapt(table, i, replicas);
         const struct resp_reply *found = find_keyspace(&present, &keyspace);
         if (key_is_internal(keyspace_prefix(&keyspace))) {
             if (part == KEYSPACE_RULES) {

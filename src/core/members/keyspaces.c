@@ -2,6 +2,7 @@
 
 #include "links/lane.h"
 #include "members/keyspace_switch.h"
+#include "ring/default_quorums.h"
 #include "shared/incidents.h"
 #include "shared/shard_state.h"
 #include "wire/fence_message.h"
@@ -49,11 +50,6 @@ static void on_durable(struct shard *shard, uint64_t id, bool is_durable) {
         everyone_settle(shard, QUESTION_KEYSPACES, &keyspaces->done, (struct hybrid_time){kept});
     }
     keep(shard); /* a later one may have come meanwhile */
-}
-
-void keyspaces_beat(struct shard *shard) {
-    keep(shard);
-    keyspace_switch_tick(shard);
 }
 
 bool keyspaces_are_later(const struct shard *shard, uint64_t version, struct digest digest) {
@@ -206,6 +202,7 @@ static bool protects_cache_keys(const struct shard *shard, const struct keyspace
 void keyspaces_begin(struct shard *shard, const struct operation *operation, const struct origin *origin) {
     struct keyspace_change change;
     struct keyspace_table table = *shard->options.keyspaces;
+    table.replicas = (uint8_t)default_quorums_replicas(&table, shard->ring);
     const char *problem = keyspace_change_decode(operation->value, &change)
                               ? keyspace_table_change(&table, &change, most_replicas(shard->ring))
                               : "ERR the keyspace change is malformed, or this version does not support it";
@@ -231,6 +228,31 @@ void keyspaces_begin(struct shard *shard, const struct operation *operation, con
     }
     table.version = shard->options.keyspaces->version + 1;
     keyspaces_publish(shard, &table);
+}
+
+/* ---- default quorums ---- */
+
+bool keyspaces_fit_ring(const struct shard *shard) {
+    return !default_quorums_are_outdated(shard->options.keyspaces, shard->ring);
+}
+
+static void adapt_default_quorums(struct shard *shard) {
+    const struct origin nobody = {.kind = ORIGIN_NOBODY};
+    if (!shard_is_first(shard) || shard->everyone->attempt != 0 || shard->is_leaving || keyspaces_fit_ring(shard) ||
+        !member_index_equal(keyspaces_leader(shard), shard->self) ||
+        !everyone_begin(shard, instant_after_ms(shard_now(shard), shard->options.deadline_ms), &nobody)) {
+        return;
+    }
+    struct keyspace_table table = *shard->options.keyspaces;
+    default_quorums_adapt(&table, shard->ring);
+    table.version++;
+    keyspaces_publish(shard, &table);
+}
+
+void keyspaces_beat(struct shard *shard) {
+    keep(shard);
+    keyspace_switch_tick(shard);
+    adapt_default_quorums(shard);
 }
 
 /* ---- for those who look ---- */

@@ -42,6 +42,9 @@ void keyspaces_publish(struct shard *shard, const struct keyspace_table *table);
 void keyspaces_await(struct shard *shard, uint64_t id, uint64_t version);
 void keyspaces_on_awaited(struct shard *shard);
 void keyspaces_beat(struct shard *shard);
+/* Whether the default quorums suit the ring's number of replicas. The first member changes them when they do not, and a
+ * membership change waits for that, so that no request reads or writes a minority of the new replicas. */
+bool keyspaces_fit_ring(const struct shard *shard);
 /* Later than this shard's: a greater version, or of the same one by its digest. (No two are made with one version; but
  * should it happen, all come to go by one.) */
 bool keyspaces_are_later(const struct shard *shard, uint64_t version, struct digest digest);

@@ -4,6 +4,7 @@
 #include "base/numbers.h"
 #include "links/lane.h"
 #include "members/advance.h"
+#include "members/keyspaces.h"
 #include "members/roster.h"
 #include "regions/shipping.h"
 #include "repair/copy_estimate.h"
@@ -195,7 +196,7 @@ static void on_durable(struct shard *shard, uint64_t id, bool is_durable) {
 static uint64_t drained(const struct shard *shard, uint64_t oldest) {
     uint64_t before = shard->advance->own.drained;
     bool awaits_others = ring_phase(shard->ring) == RING_GATHERING && before < roster_version(shard);
-    return awaits_others && !lanes_reach_all(shard) ? before : oldest;
+    return awaits_others && !(lanes_reach_all(shard) && keyspaces_fit_ring(shard)) ? before : oldest;
 }
 
 /* A node that leaves must take no hint, redo record or unshipped mark along. */

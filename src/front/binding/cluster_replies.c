@@ -2,6 +2,7 @@
  * over the primaries would skip a node that is listed as both. Source: Redis' reference for CLUSTER. */
 #include "front/binding/cluster_replies.h"
 
+#include "ring/default_quorums.h"
 #include "base/limits.h"
 #include "front/node_names.h"
 #include "ring/keyspace_name.h"
@@ -301,15 +302,25 @@ size_t cluster_find_placement(const struct shard *shard, struct view key, struct
 
 /* ---- GRAMME.KEYSPACES ---- */
 
+static void describe_quorum(struct buffer *reply, struct view name, uint8_t quorum, bool is_named) {
+    if (is_named) {
+        resp_write_text_field(reply, name, VIEW(KEYSPACE_MAJORITY_NAME));
+    } else {
+        resp_write_count_field(reply, name, quorum);
+    }
+}
+
 /* Programs may expect the first seven options at fixed places, so the others appear only where they are used. */
-static void describe(const struct keyspace *keyspace, int protocol, struct buffer *reply) {
+static void describe(const struct keyspace *keyspace, bool names_defaults, int protocol, struct buffer *reply) {
     size_t region_options = region_options_are_default(&keyspace->regions) ? 0 : REGION_OPTION_COUNT;
     const bool has_consistency = keyspace_is_linearizable(keyspace) || keyspace->is_switching;
     resp_write_map(reply, (keyspace_limits_memory(keyspace) ? 9U : 7U) + region_options + (has_consistency ? 2U : 0U),
                    protocol);
     resp_write_text_field(reply, VIEW("prefix"), keyspace_name(keyspace));
-    resp_write_count_field(reply, VIEW("read-quorum"), keyspace->read_quorum);
-    resp_write_count_field(reply, VIEW("write-quorum"), keyspace->write_quorum);
+    describe_quorum(reply, VIEW("read-quorum"), keyspace->read_quorum,
+                    names_defaults && !keyspace->is_read_quorum_fixed);
+    describe_quorum(reply, VIEW("write-quorum"), keyspace->write_quorum,
+                    names_defaults && !keyspace->is_write_quorum_fixed);
     resp_write_count_field(reply, VIEW("primary-read-quorum"), keyspace->primary_read_quorum);
     resp_write_count_field(reply, VIEW("primary-write-quorum"), keyspace->primary_write_quorum);
     resp_write_text_field(reply, VIEW("conflict"), view_of_string(conflict_names[keyspace->conflict]));
@@ -328,11 +339,13 @@ static void describe(const struct keyspace *keyspace, int protocol, struct buffe
     }
 }
 
-void cluster_reply_keyspaces(const struct shard *shard, int protocol, struct buffer *reply) {
+void cluster_reply_keyspaces(const struct shard *shard, bool names_defaults, int protocol, struct buffer *reply) {
     const struct keyspace_table *table = core_cluster(shard).keyspaces;
     resp_write_array(reply, table->count + 1);
     resp_write_integer(reply, (int64_t)table->version);
     for (size_t index = 0; index < table->count; index++) {
-        describe(&table->keyspaces[index], protocol, reply);
+        struct keyspace keyspace = table->keyspaces[index];
+        default_quorums_mark_others(&keyspace, default_quorums_replicas(table, core_cluster(shard).ring));
+        describe(&keyspace, names_defaults, protocol, reply);
     }
 }

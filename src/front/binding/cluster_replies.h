@@ -13,6 +13,7 @@ bool cluster_find_redirect(const struct shard *shard, struct view key, uint32_t 
 /* Returns the number of the key's replicas. */
 size_t cluster_find_placement(const struct shard *shard, struct view key, struct placement *ret_placement);
 /* GRAMME.KEYSPACES. */
-void cluster_reply_keyspaces(const struct shard *shard, int protocol, struct buffer *reply);
+/* With `names_defaults`, a quorum that follows N is the word "majority" instead of a number. */
+void cluster_reply_keyspaces(const struct shard *shard, bool names_defaults, int protocol, struct buffer *reply);
 
 #endif

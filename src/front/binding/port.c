@@ -47,8 +47,8 @@ static void information(void *self, struct view section, struct buffer *text) {
     }
 }
 
-static void keyspaces(void *self, int protocol, struct buffer *reply) {
-    cluster_reply_keyspaces(core_of(self), protocol, reply);
+static void keyspaces(void *self, bool names_defaults, int protocol, struct buffer *reply) {
+    cluster_reply_keyspaces(core_of(self), names_defaults, protocol, reply);
 }
 
 static const struct keyspace_table *keyspace_table(void *self) {

@@ -7,13 +7,22 @@
 #include "ring/keyspace_name.h"
 
 void run_gramme_keyspaces(struct call *call) {
-    call->front->port.keyspaces(call->front->port.self, call_protocol(call), call->reply);
+    const bool names_defaults = call->count == 2 && call_is(call, 1, VIEW("withdefaults"));
+    if (call->count > 1 && !names_defaults) {
+        call_syntax_error(call);
+        return;
+    }
+    call->front->port.keyspaces(call->front->port.self, names_defaults, call_protocol(call), call->reply);
 }
 
 static const struct pending_kind change_kind = AUDITED(finish_with_ok);
 
 static bool read_quorum(struct call *call, size_t argument, bool may_be_none, uint8_t *ret) {
     int64_t number;
+    if (!may_be_none && call_is(call, argument, VIEW(KEYSPACE_MAJORITY_NAME))) {
+        *ret = KEYSPACE_MAJORITY;
+        return true;
+    }
     if (!call_integer(call, argument, &number)) {
         return false;
     }

@@ -9,8 +9,7 @@ static const struct command keyspace_table[] = {
     {"set", run_gramme_keyspace_set, -3, ADMIN_FLAGS, GROUP_SERVER, NO_KEYS, NULL, "0.1.0",
      "Creates or changes the keyspace for a key prefix", COST_MEMBERS,
      "Takes a prefix, which is not a pattern and cannot contain `*`, and any of `consistency eventual|linearizable`, "
-     "`read-quorum n`, `write-quorum n`, "
-     "`primary-read-quorum n`, `primary-write-quorum n`, "
+     "`read-quorum n|majority`, `write-quorum n|majority`, `primary-read-quorum n`, `primary-write-quorum n`, "
      "`maxmemory bytes`, `maxmemory-policy name`, "
      "`conflict siblings|lww`, `durability sync|interval|none`, `write-scope local|all-regions`, "
      "`home-region name|none`, `home-unreachable refuse|local` and `region-failover yes|no`. "
@@ -96,8 +95,9 @@ static const struct command gramme_rows[] = {
      "Takes `[COUNT n]`, by default 16. See [Find the cause of a "
      "load](../operations/monitoring.md#find-the-cause-of-a-load).",
      LEAF},
-    {"gramme.keyspaces", run_gramme_keyspaces, 1, ADMIN_FLAGS, GROUP_SERVER, NO_KEYS, NULL, "0.1.0",
-     "Lists the keyspaces and the version of their table", "O(N) for N keyspaces", NOTE_NONE, LEAF},
+    {"gramme.keyspaces", run_gramme_keyspaces, -1, ADMIN_FLAGS, GROUP_SERVER, NO_KEYS, NULL, "0.1.0",
+     "Lists the keyspaces and the version of their table", "O(N) for N keyspaces",
+     "With `WITHDEFAULTS`, a quorum that follows the number of replicas is shown as `majority`.", LEAF},
     {"gramme.keyspace", NULL, -2, 0, GROUP_SERVER, NO_KEYS, NULL, "0.1.0", "Commands for managing keyspaces",
      UNDOCUMENTED, PARENT_OF(keyspace_table)},
     {"gramme.accesskey", NULL, -2, 0, GROUP_SERVER, NO_KEYS, NULL, "0.4.0",

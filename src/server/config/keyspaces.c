@@ -145,16 +145,9 @@ bool parse_keyspace(struct parser *parser) {
     return parse_keyspace_options(parser, keyspace);
 }
 
+/* 0 if neither the line nor the default keyspace sets it. */
 static uint8_t quorum_of(const struct parser *parser, const struct keyspace_line *keyspace, size_t which) {
-    uint32_t majority = parser->config.replicas / 2 + 1;
-    uint32_t standard = parser->defaults.quorums[which] != 0 ? parser->defaults.quorums[which] : majority;
-    return (uint8_t)(keyspace->quorums[which] != 0 ? keyspace->quorums[which] : standard);
-}
-
-/* How many of them must be owners: none, unless said. */
-static uint8_t primary_of(const struct parser *parser, const struct keyspace_line *keyspace, size_t which) {
-    uint32_t said = keyspace->quorums[which] != 0 ? keyspace->quorums[which] : parser->defaults.quorums[which];
-    return (uint8_t)said;
+    return (uint8_t)(keyspace->quorums[which] != 0 ? keyspace->quorums[which] : parser->defaults.quorums[which]);
 }
 
 /* The cluster that this node is to join may have any number. */
@@ -203,12 +196,16 @@ static const struct keyspace_line *line_with_home(const struct parser *parser, c
 
 static struct keyspace keyspace_from_line(const struct parser *parser, const struct keyspace_line *line) {
     const struct keyspace_line *defaults = &parser->defaults;
+    const uint8_t reads = quorum_of(parser, line, QUORUM_READ);
+    const uint8_t writes = quorum_of(parser, line, QUORUM_WRITE);
     struct keyspace keyspace = {
         .prefix_bytes = (uint8_t)line->prefix.size,
-        .read_quorum = quorum_of(parser, line, QUORUM_READ),
-        .write_quorum = quorum_of(parser, line, QUORUM_WRITE),
-        .primary_read_quorum = primary_of(parser, line, QUORUM_PRIMARY_READ),
-        .primary_write_quorum = primary_of(parser, line, QUORUM_PRIMARY_WRITE),
+        .read_quorum = reads != 0 ? reads : majority_of(parser->config.replicas),
+        .write_quorum = writes != 0 ? writes : majority_of(parser->config.replicas),
+        .primary_read_quorum = quorum_of(parser, line, QUORUM_PRIMARY_READ),
+        .primary_write_quorum = quorum_of(parser, line, QUORUM_PRIMARY_WRITE),
+        .is_read_quorum_fixed = reads != 0,
+        .is_write_quorum_fixed = writes != 0,
         .conflict = (enum conflict_rule)defaults->conflict,
         .durability = (enum durability)defaults->durability,
         .policy = line->policy != NOT_SAID ? (enum eviction_policy)line->policy : EVICT_NOTHING,

@@ -11,9 +11,16 @@ from workloads.history import OK, Load, availability, lost_writes, phantoms, res
 PARTITIONS = 64
 
 
-def raise_quorums(node, quorum):
+def set_quorums(node, quorum):
     with node.connect() as connection:
         assert connection.command("GRAMME.KEYSPACE", "SET", "", "read-quorum", quorum, "write-quorum", quorum) == "OK"
+
+
+def quorums(node, *options):
+    """R, W, PR and PW by prefix."""
+    keyspaces = [dict(zip(fields[::2], fields[1::2])) for fields in node.ask("GRAMME.KEYSPACES", *options)[1:]]
+    names = b"read-quorum", b"write-quorum", b"primary-read-quorum", b"primary-write-quorum"
+    return {keyspace[b"prefix"].decode(): tuple(keyspace[name] for name in names) for keyspace in keyspaces}
 
 
 def change_replicas(members, count):
@@ -35,11 +42,12 @@ def live_through(kind):
         members = list(cluster.nodes)
         load = Load(cluster, 60, workers=16, retries=True)
         load.advance(60)
+        set_quorums(members[0], 2)
         stage(members[1], "replicas", "5")
         said = gramme_cluster("plan", address(members[2]))
         assert "replicas of each partition: 5" in said and "a read may miss the last write" in said, said
         gramme_cluster("abort", address(members[2]))
-        raise_quorums(members[0], 3)
+        set_quorums(members[0], "majority")
         for count in (5, 3, 4):
             stage(members[1], "replicas", str(count))
             planned = plan(members[2])
@@ -50,6 +58,8 @@ def live_through(kind):
             took = wait_settled(members[0], commit(members[3]))
             print(f"     {kind}: {had} -> {count} replicas of {PARTITIONS} partitions: {took} s")
             wait_until(lambda: all(told(node)["replicas"] == count for node in members), "all know the new number")
+            wait_until(lambda: all(quorums(node)[""] == (count // 2 + 1,) * 2 + (0, 0) for node in members),
+                       "the quorums are majorities")
             assert_even(members[-1])
             check(members[0])
             known = [operation.key for operation in list(load.history)
@@ -103,6 +113,38 @@ def test_in_memory():
     live_through("memory")
 
 
+def test_default_quorums_follow_and_others_stay():
+    lines = {"keyspace two:": "read-quorum 2 write-quorum 2", "keyspace fast:": "write-quorum 1",
+             "keyspace strict:": "primary-read-quorum 2 primary-write-quorum 1"}
+    with Cluster(5, settings={"partitions": 16, **lines}) as cluster:
+        first, last = cluster.nodes[0], cluster.nodes[-1]
+        before = quorums(first)
+        assert quorums(first, "WITHDEFAULTS")["fast:"] == (b"majority", 1, 0, 0)
+        stage(first, "replicas", "5")
+        assert sorted(each["prefix"] for each in plan(first)["keyspaces-without-overlap"]) == ["fast:", "two:"]
+        version = commit(first)
+        wait_until(lambda: told(last)["version"] > version, "the new replicas serve reads")
+        raised = {"": (3, 3, 0, 0), "two:": (2, 2, 0, 0), "fast:": (3, 1, 0, 0), "strict:": (3, 3, 3, 1)}
+        assert all(quorums(node) == raised for node in cluster.nodes), quorums(last)
+        wait_settled(first, version)
+        assert last.stop() == 0
+        last.start()
+        cluster.wait_ready()
+        assert quorums(last) == raised
+        change_replicas(cluster.nodes, 3)
+        wait_until(lambda: all(quorums(node) == before for node in cluster.nodes), "the quorums are lowered")
+
+
+def test_quorums_rise_when_the_members_for_more_replicas_join():
+    settings = {"storage": "memory", "partitions": 16}
+    with Cluster(3, room=1, settings=settings) as cluster:
+        members = list(cluster.nodes)
+        change_replicas(members, 4)
+        assert quorums(members[0])[""] == (2, 2, 0, 0)
+        (newcomer,) = grow(cluster, members, 1, settings)
+        assert quorums(newcomer)[""] == quorums(members[0])[""] == (3, 3, 0, 0)
+
+
 def test_what_is_refused():
     with Cluster(3, settings={"storage": "memory", "partitions": 16}) as cluster:
         first = cluster.nodes[0]
@@ -134,7 +176,6 @@ def test_one_dies_in_the_middle():
         first, second = cluster.nodes[:2]
         keys = [f"key-{index}" for index in range(2000)]
         first.ask_all([("SET", key, key) for key in keys])
-        raise_quorums(first, 3)
         stage(first, "replicas", "4")
         second.pause()  # so that the change cannot end before the kill
         version = commit(first)

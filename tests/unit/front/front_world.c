@@ -436,7 +436,8 @@ static void port_configuration(void *self, void (*emit)(void *context, struct vi
     emit(context, VIEW("maxmemory"), VIEW("0"));
 }
 
-static void port_keyspaces(void *self, int protocol, struct buffer *reply) {
+static void port_keyspaces(void *self, bool names_defaults, int protocol, struct buffer *reply) {
+    (void)names_defaults;
     (void)self;
     (void)protocol;
     buffer_append_view(reply, VIEW("*1\r\n:7\r\n"));
