@@ -6,6 +6,7 @@
 #include "server/certificates.h"
 #include "cli/certificates/certificate_access.h"
 #include "tls/acceptance.h"
+#include "server/cluster_settings/inherited.h"
 #include "server/config.h"
 #include "server/config_text.h"
 #include "server/server.h"
@@ -326,6 +327,10 @@ static int run_check_config(const struct command *command, int argc, char **argv
         config_release(&config);
         return EXIT_CODE_CONFIGURATION;
     }
+    struct inherited inherited = {0};
+    (void)inherited_load(&inherited, &config);
+    inherited_apply(&inherited, &config);
+    inherited_release(&inherited);
     printf("settings:\n");
     config_describe(&config, true, print_setting, NULL);
     print_members(&config);

@@ -153,5 +153,7 @@ struct cluster_settings shard_cluster_settings(const struct shard *shard) {
         .keyspaces = shard->options.keyspaces,
         .users = users_table(shard),
         .users_version = shard->users->table->version,
+        .shared = cluster_table_contents(&shard->tables->of[TABLE_SETTINGS]),
+        .shared_version = shard->tables->of[TABLE_SETTINGS].version,
     };
 }

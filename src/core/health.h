@@ -61,6 +61,8 @@ struct cluster_settings {
     const struct keyspace_table *keyspaces;
     struct view users;
     uint64_t users_version;
+    struct view shared; /* front/shared_settings.h */
+    uint64_t shared_version;
 };
 
 struct cluster_settings shard_cluster_settings(const struct shard *shard);

@@ -32,10 +32,10 @@ bool shared_settings_apply(struct view table, struct view change, struct buffer 
     return true;
 }
 
-bool shared_setting_find(const struct front *front, struct view name, struct view *ret_value) {
+bool shared_settings_find(struct view table, struct view name, struct view *ret_value) {
     struct view other;
     struct view value;
-    for (struct reader reader = reader_of(front->shared_settings); shared_settings_next(&reader, &other, &value);) {
+    for (struct reader reader = reader_of(table); shared_settings_next(&reader, &other, &value);) {
         if (view_equal(other, name)) {
             *ret_value = value;
             return true;
@@ -50,6 +50,10 @@ static void submit(struct call *call, const struct audit_note *note, struct view
     write_sized(&change, value);
     table_change_submit(call, TABLE_SETTINGS, note, buffer_view(&change), VIEW("+OK\r\n"));
     buffer_release(&change);
+}
+
+bool shared_setting_find(const struct front *front, struct view name, struct view *ret_value) {
+    return shared_settings_find(front->shared_settings, name, ret_value);
 }
 
 void shared_setting_submit(struct call *call, struct view name, struct view value) {

@@ -23,6 +23,7 @@ bool front_enforces_table_limits(const struct front *front);
 void front_take_settings(struct front *front, struct view table);
 /* Returns false after the last setting. */
 bool shared_settings_next(struct reader *table, struct view *ret_name, struct view *ret_value);
+bool shared_settings_find(struct view table, struct view name, struct view *ret_value);
 bool shared_settings_apply(struct view table, struct view change, struct buffer *ret_table, struct buffer *ret_problem);
 
 #endif

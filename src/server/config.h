@@ -122,7 +122,8 @@ struct config {
     uint32_t partitions; /* with seeds, partitions and replicas may be unsaid, and then nothing that depends on them */
     uint32_t replicas;   /* is right before config_take_shape() */
     struct keyspace_table keyspaces;
-    uint64_t object_buffer_bytes; /* 0 if it is not set, until config_load() derives it */
+    unsigned keyspace_options[LIMIT_KEYSPACES]; /* a bit for each option that a line sets (server/config/parser.h) */
+    uint64_t object_buffer_bytes;               /* 0 if it is not set, until config_load() derives it */
     uint32_t deadline_ms;
     uint32_t exchange_period_ms;
     uint32_t scrub_period_s;

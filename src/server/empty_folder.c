@@ -50,10 +50,23 @@ static void log_refusal(const struct config *config, const char *evidence, const
               config->data, evidence, path_of(config, CONFIG_NEW_NODE_FILE).text, marker);
 }
 
+static bool always_refills(const struct config *config) {
+    return config->empty_folder == CONFIG_EMPTY_FOLDER_REFILL || config->empty_folder == CONFIG_EMPTY_FOLDER_RECOVER;
+}
+
+/* Under `stop`, a new node needs the file `new-node` too. */
+bool empty_folder_is_refilled(const struct config *config) {
+    struct store_marker marker;
+    if (config->storage == CONFIG_STORAGE_MEMORY || has_store(config)) {
+        return false;
+    }
+    const bool is_marked = store_marker_find(config, &marker);
+    return always_refills(config) || (has_permission(config, is_marked ? &marker : NULL) &&
+                                      (is_marked || config->empty_folder != CONFIG_EMPTY_FOLDER_STOP));
+}
+
 enum empty_folder_verdict empty_folder_check(const struct config *config) {
-    const bool always_refills =
-        config->empty_folder == CONFIG_EMPTY_FOLDER_REFILL || config->empty_folder == CONFIG_EMPTY_FOLDER_RECOVER;
-    if (always_refills || config->storage == CONFIG_STORAGE_MEMORY || has_store(config)) {
+    if (always_refills(config) || config->storage == CONFIG_STORAGE_MEMORY || has_store(config)) {
         return EMPTY_FOLDER_START;
     }
     struct store_marker marker;

@@ -16,6 +16,8 @@ enum empty_folder_verdict {
 
 /* Call it before anything is written to the data folder. */
 enum empty_folder_verdict empty_folder_check(const struct config *config);
+/* Whether the node will start without data, and its operator has said or its marker shows that it is not new. */
+bool empty_folder_is_refilled(const struct config *config);
 /* The node runs on a store. Removes `new-node`, which allows only one start without data. */
 void empty_folder_end_permission(const struct config *config);
 /* A member remembers the node after EMPTY_FOLDER_START_IF_NEW. Sets the new store aside, which must be closed, and logs

@@ -2,7 +2,6 @@
 
 #include "admin/operator.h"
 #include "server/clock.h"
-#include "server/config_users.h"
 #include "server/discovery/founding.h"
 #include "server/discovery/identity.h"
 #include "server/log.h"
@@ -19,12 +18,12 @@ enum { ASK_EACH_MS = 250, STAGED_ASK_EACH_MS = 100, TIMEOUT_MS = 2000, SAY_EACH_
 
 struct joining {
     struct config *config;
+    struct start_settings *start;
     const sigset_t *signals;
     struct membership *log;
     struct buffer *addresses;
     _Atomic uint64_t *fingerprint;
-    int64_t said_ms;     /* when it last said what it waits for; 0: never */
-    struct buffer users; /* of the configuration */
+    int64_t said_ms; /* when it last said what it waits for; 0: never */
     size_t next_seed;
     bool is_staged;                  /* and a majority may have chosen it already: writes need this node then */
     struct client_login login;       /* by TLS, where this node speaks nothing else */
@@ -37,15 +36,9 @@ static const struct member *self_of(const struct joining *joining) {
 
 /* ---- asking ---- */
 
-static void write_request(struct buffer *bytes, const struct token_secrets *secrets, const struct member *self,
-                          const struct buffer *users) {
+static void write_request(struct buffer *bytes, const struct token_secrets *secrets, const struct member *self) {
     struct members_request request = {.protocol = server_protocol(), .seeker = {secrets->cluster, *self}};
-    uint8_t users_hash[16];
     arc4random_buf(&request.challenge, sizeof(request.challenge));
-    if (users != NULL) {
-        members_hash_users(&secrets->current, buffer_view(users), users_hash);
-        request.users_hash = view_of(users_hash, sizeof(users_hash));
-    }
     members_write_request(bytes, &request);
 }
 
@@ -63,7 +56,7 @@ static struct resp_reply check_answer(const struct token_secrets *secrets, struc
 }
 
 bool joining_seek(struct client *client, const struct token_secrets *secrets, const struct member *self,
-                  const struct buffer *users, struct resp_reply *ret_answer) {
+                  struct resp_reply *ret_answer) {
     struct view words[4] = {VIEW("GRAMME.MEMBERS"), VIEW("SEEK")};
     const struct resp_reply *reply;
     if (!client_ask(client, words, 2, TIMEOUT_MS, &reply)) {
@@ -74,7 +67,7 @@ bool joining_seek(struct client *client, const struct token_secrets *secrets, co
         return true;
     }
     struct buffer request = {0};
-    write_request(&request, secrets, self, users);
+    write_request(&request, secrets, self);
     const struct proof proof = proof_make(secrets, PROOF_OF_SEEKER, reply->text, buffer_view(&request));
     words[2] = buffer_view(&request);
     words[3] = view_of(&proof, sizeof(proof));
@@ -104,19 +97,23 @@ static void compare_records(const struct joining *joining, const struct member *
     }
 }
 
-static enum joining_end take_settings(struct joining *joining, const struct members_found *found) {
+static bool settings_fit(struct joining *joining, const struct cluster_answer *answer) {
     struct config_error error;
-    if (!config_take_shape(joining->config, found->shape, &error)) {
-        return refuse(
+    if (!config_take_shape(joining->config, answer->found.shape, &error)) {
+        (void)refuse(
             joining, error.text,
             "remove partitions and replicas from the configuration; a joining node gets them from the cluster");
+        return false;
     }
-    if (found->keyspaces_version == 0 &&
-        !digest_equal(found->keyspaces, keyspace_table_digest(&joining->config->keyspaces))) {
-        return refuse(joining, "the keyspaces in this configuration differ from the cluster's",
-                      "copy the quorum, conflict, durability and keyspace lines from a member's configuration");
+    struct buffer why = {0};
+    const bool differs =
+        inherited_contradicts(buffer_view(&joining->start->lines), joining->config->node, answer, &why);
+    if (differs) {
+        log_escape(buffer_view(&why), error.text, sizeof(error.text));
+        (void)refuse(joining, error.text, "remove that line; a joining node takes it from the cluster");
     }
-    return JOINING_IS_MEMBER;
+    buffer_release(&why);
+    return !differs;
 }
 
 static bool takes_new_id(struct joining *joining, const struct ring *ring) {
@@ -129,17 +126,11 @@ static bool takes_new_id(struct joining *joining, const struct ring *ring) {
 }
 
 /* True when that ends it. */
-static bool take(struct joining *joining, struct view answer, enum joining_end *ret_end) {
-    struct members_found found;
-    struct ring *ring = NULL;
+static bool take_answer(struct joining *joining, const struct cluster_answer *answer, enum joining_end *ret_end) {
+    const struct ring *ring = answer->ring;
     struct member_index self;
     membership_release(joining->log);
-    if (!members_read_found(answer, &found) || !membership_decode(found.events, joining->log) ||
-        ring_new(joining->log, found.shape, &ring) != RING_OK) {
-        (void)snprintf(joining->problem, sizeof(joining->problem), "the seed's reply is not a valid membership log");
-        return false;
-    }
-    bool is_over = true;
+    (void)membership_decode(answer->found.events, joining->log);
     if (atomic_exchange(joining->fingerprint, 0) != 0) {
         joining->said_ms = 0;
     }
@@ -147,20 +138,32 @@ static bool take(struct joining *joining, struct view answer, enum joining_end *
         *ret_end = JOINING_NEEDS_NEW_ID;
     } else if (ring_find_member(ring, self_of(joining)->id, &self) && ring_is_awaited(ring, self)) {
         compare_records(joining, ring_member(ring, self));
-        buffer_append_view(joining->addresses, found.addresses);
-        *ret_end = take_settings(joining, &found);
+        buffer_append_view(joining->addresses, answer->found.addresses);
+        const bool joins =
+            settings_fit(joining, answer) && start_settings_join(joining->start, joining->config, answer);
+        *ret_end = joins ? JOINING_IS_MEMBER : JOINING_REFUSED;
     } else if (membership_find_join(joining->log, self_of(joining)->id) != NULL) {
         *ret_end = refuse(joining, "the node with this node-id was removed from the cluster",
                           "join as a new node, with a new node-id and an empty data folder");
-    } else if (take_settings(joining, &found) == JOINING_REFUSED) {
+    } else if (!settings_fit(joining, answer)) {
         *ret_end = JOINING_REFUSED; /* as long as nobody counts on it */
     } else {
-        is_over = false;
-        joining->is_staged = found.is_staged;
+        joining->is_staged = answer->found.is_staged;
         (void)snprintf(joining->problem, sizeof(joining->problem), "%s",
-                       found.is_staged ? "staged, not committed yet" : "not a member yet");
+                       joining->is_staged ? "staged, not committed yet" : "not a member yet");
+        return false;
     }
-    ring_free(ring);
+    return true;
+}
+
+static bool take(struct joining *joining, struct view bytes, enum joining_end *ret_end) {
+    struct cluster_answer answer = {0};
+    const bool is_valid = cluster_answer_read(&answer, bytes);
+    if (!is_valid) {
+        (void)snprintf(joining->problem, sizeof(joining->problem), "the seed's reply is not a valid membership log");
+    }
+    const bool is_over = is_valid && take_answer(joining, &answer, ret_end);
+    cluster_answer_release(&answer);
     return is_over;
 }
 
@@ -172,9 +175,7 @@ static bool take_error(struct joining *joining, struct view error, enum joining_
         return false;
     }
     *ret_end = refuse(joining, joining->problem,
-                      view_equal(error, VIEW(MEMBERS_OTHER_USERS))
-                          ? "copy requirepass and the user lines from a member's configuration or environment"
-                      : view_equal(error, VIEW(MEMBERS_RELEASE_TOO_OLD))
+                      view_equal(error, VIEW(MEMBERS_RELEASE_TOO_OLD))
                           ? "install the release that the members run"
                           : "check cluster-id, cluster-secret and seed in the configuration");
     return true;
@@ -190,7 +191,7 @@ static bool try_seed(struct joining *joining, const char *seed, enum joining_end
     client.login = &joining->login;
     (void)config_split_address(seed, host, &port); /* the configuration's reader has seen to it */
     if (!client_connect(&client, host, port, TIMEOUT_MS) ||
-        !joining_seek(&client, &joining->config->secrets, self_of(joining), &joining->users, &reply)) {
+        !joining_seek(&client, &joining->config->secrets, self_of(joining), &reply)) {
         memcpy(joining->problem, client.error, sizeof(joining->problem));
     } else if (reply.kind == RESP_REPLY_BULK) {
         is_over = take(joining, reply.text, ret_end);
@@ -302,17 +303,19 @@ static enum joining_end wait(struct joining *joining) {
     }
 }
 
-enum joining_end joining_wait(struct config *config, const sigset_t *signals, _Atomic uint64_t *fingerprint,
-                              struct membership *log, struct buffer *addresses) {
-    struct joining joining = {
-        .config = config, .signals = signals, .log = log, .addresses = addresses, .fingerprint = fingerprint};
+enum joining_end joining_wait(struct config *config, struct start_settings *start, const sigset_t *signals,
+                              _Atomic uint64_t *fingerprint, struct membership *log, struct buffer *addresses) {
+    struct joining joining = {.config = config,
+                              .start = start,
+                              .signals = signals,
+                              .log = log,
+                              .addresses = addresses,
+                              .fingerprint = fingerprint};
     if (config_has_discovery(config)) {
         atomic_store(fingerprint, founding_fingerprint(config, config->discovery.number));
     }
-    config_users(config, &joining.users);
     enum joining_end end = take_certificate(&joining) ? wait(&joining) : JOINING_REFUSED;
     atomic_store(fingerprint, 0);
-    buffer_release(&joining.users);
     client_trust_free(joining.login.trust);
     return end;
 }

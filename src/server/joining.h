@@ -5,7 +5,7 @@
  *      GRAMME.MEMBERS SEEK                          --->
  *                                                   <--- a challenge
  *      SEEK: who I am, my challenge, and a proof    --->
- *                                                   <--- a proof; shape, keyspaces, log, addresses
+ *                                                   <--- a proof; shape, settings, log, addresses
  *      not in the log: logs what the operator is to do, asks again
  *      in the log: starts with it, as one that had it in its store
  *
@@ -15,15 +15,15 @@
 #define GRAMME_SERVER_JOINING_H
 
 #include "server/client.h"
-#include "server/config.h"
+#include "server/cluster_settings/start.h"
 
 #include <signal.h>
 
-/* Asks a member for the node `self`, and returns false as client_ask() does. Unless `users` is NULL, the member also
- * compares that table with its own. The answer is valid until the client is used again. A bulk answer is a proved
- * `members_found`; one whose proof is wrong becomes the error MEMBERS_OTHER_SECRET. */
+/* Asks a member for the node `self`, and returns false as client_ask() does. The answer is valid until the client is
+ * used again. A bulk answer is a proved `members_found`; one whose proof is wrong becomes the error
+ * MEMBERS_OTHER_SECRET. */
 bool joining_seek(struct client *client, const struct token_secrets *secrets, const struct member *self,
-                  const struct buffer *users, struct resp_reply *ret_answer);
+                  struct resp_reply *ret_answer);
 
 enum joining_end {
     JOINING_IS_MEMBER,    /* the log is a log that has this node, and the configuration has the cluster's shape */
@@ -35,7 +35,7 @@ enum joining_end {
 /* Waits; `signals` are blocked, and one of them ends it. `fingerprint` is set for as long as the node would agree to
  * create a new cluster (discovery/founding.h), and is 0 otherwise. `addresses` receives the members' present
  * addresses, if the seed sends them. */
-enum joining_end joining_wait(struct config *config, const sigset_t *signals, _Atomic uint64_t *fingerprint,
-                              struct membership *log, struct buffer *addresses);
+enum joining_end joining_wait(struct config *config, struct start_settings *start, const sigset_t *signals,
+                              _Atomic uint64_t *fingerprint, struct membership *log, struct buffer *addresses);
 
 #endif

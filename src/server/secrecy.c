@@ -1,6 +1,7 @@
 #include "server/secrecy.h"
 
 #include "base/codec.h"
+#include "server/cluster_settings/start.h"
 #include "server/config/discovery.h"
 #include "server/log.h"
 
@@ -115,8 +116,15 @@ static bool close_store(const char *path) {
 /* The permissions that the data folder can do without. It can be a shared folder such as /srv, whose mode is not the
  * node's to change. */
 static mode_t unneeded_permissions(DIR *folder, const char *const *stores) {
-    static const char *const others[] = {
-        ".", "..", "lost+found", CONFIG_NEW_NODE_FILE, DISCOVERY_GENERATION_FILE, DISCOVERY_TLS_FOLDER, NULL};
+    static const char *const others[] = {".",
+                                         "..",
+                                         "lost+found",
+                                         CONFIG_NEW_NODE_FILE,
+                                         DISCOVERY_GENERATION_FILE,
+                                         DISCOVERY_TLS_FOLDER,
+                                         INHERITED_FILE "*",
+                                         RECORDED_LINES_FILE "*",
+                                         NULL};
     mode_t unneeded = NOT_OWNER;
     for (const struct dirent *entry; (entry = readdir(folder)) != NULL;) {
         struct stat about;

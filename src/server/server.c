@@ -11,7 +11,7 @@
 #include "server/cache_budget.h"
 #include "server/certificates.h"
 #include "server/clock.h"
-#include "server/config_users.h"
+#include "server/cluster_settings/start.h"
 #include "server/discovery/identity.h"
 #include "server/empty_folder.h"
 #include "server/health/self_check.h"
@@ -77,7 +77,7 @@ struct stage {
     struct roster_kept kept;
     struct buffer configured_addresses;
     struct buffer addresses_from_seed;
-    struct buffer users; /* of the configuration (users/table.h) */
+    struct start_settings settings;
     struct ring *ring;
     struct monitor *monitor;
     bool starts_again;
@@ -163,7 +163,8 @@ static void wake_shard(void *self, uint32_t shard) {
 
 /* Replaying the journal or reading the metadata can meet a damaged table, which reopening the leaf repairs. The node's
  * leaf is NULL afterwards if it cannot be opened. */
-static enum leaf_status open_store(struct stage *stage, struct store_opening *opening, bool *ret_needs_migration) {
+static enum leaf_status open_store(struct stage *stage, struct store_opening *opening, bool *ret_needs_migration,
+                                   bool *ret_is_refused) {
     enum { ATTEMPTS_MAX = 8 };
     struct node *node = &stage->node;
     for (int attempt = 1;; attempt++) {
@@ -174,7 +175,8 @@ static enum leaf_status open_store(struct stage *stage, struct store_opening *op
         opening->was_repaired = opening->was_repaired || node_leaf_was_repaired(node->leaf);
         struct leaf_port *port = node_leaf_port(node->leaf, 0);
         enum leaf_status status = old_data_needs_migration(node_leaf_engine(node->leaf), port, ret_needs_migration);
-        if (status == LEAF_DONE && !*ret_needs_migration) {
+        *ret_is_refused = status == LEAF_DONE && !start_settings_check(&stage->settings, stage->config, port);
+        if (status == LEAF_DONE && !*ret_needs_migration && !*ret_is_refused) {
             status = store_open_metadata(port, opening, &stage->birth);
         }
         if (status == LEAF_DONE || !node_leaf_is_damaged(node->leaf) || attempt == ATTEMPTS_MAX) {
@@ -200,16 +202,20 @@ static bool mark_format(const struct stage *stage) {
 static int open_leaf(struct stage *stage) {
     struct node *node = &stage->node;
     const struct config *config = stage->config;
+    if (!start_settings_create(&stage->settings, config)) {
+        return EXIT_CODE_FAILURE;
+    }
     struct store_opening opening = {
         .node = config->node,
         .cluster = config->secrets.cluster,
         .run = node->run,
         .shard_count = node->shard_count,
         .accepts_older_data = config->accepts_older_data,
-        .configured_keyspaces = &config->keyspaces,
+        .configured_keyspaces = &stage->settings.keyspaces,
     };
     bool needs_migration = false;
-    enum leaf_status status = open_store(stage, &opening, &needs_migration);
+    bool is_refused = false;
+    enum leaf_status status = open_store(stage, &opening, &needs_migration, &is_refused);
     if (node->leaf == NULL) {
         return EXIT_CODE_FAILURE;
     }
@@ -219,6 +225,8 @@ static int open_leaf(struct stage *stage) {
         code = EXIT_CODE_FAILURE;
     } else if (config->storage != CONFIG_STORAGE_MEMORY && !secrecy_close_data(config->data)) {
         log_event(CONFIG_LOG_ERROR, "data-unusable", "data=\"%s\" why=\"" SECRECY_DATA_IS_OPEN "\"", config->data);
+        code = EXIT_CODE_CONFIGURATION;
+    } else if (is_refused) {
         code = EXIT_CODE_CONFIGURATION;
     } else if (needs_migration) {
         log_event(CONFIG_LOG_ERROR, "data-needs-migration", "data=\"%s\" " OLD_DATA_ADVICE, config->data);
@@ -265,15 +273,27 @@ static bool listen_for_all(struct stage *stage) {
            listening_add(&stage->listening, config->listen_peers, 0, LISTENS_FOR_PEERS);
 }
 
+/* After a crash, the stored table tells which keys were acknowledged without an fsync. */
+static bool store_joined_keyspaces(struct stage *stage) {
+    const bool is_stored = stage->birth.keyspaces.version > 0 ||
+                           store_replace_keyspaces(node_leaf_port(stage->node.leaf, 0), stage->node.shard_count,
+                                                   &stage->settings.keyspaces) == LEAF_DONE;
+    if (!is_stored) {
+        log_event(CONFIG_LOG_ERROR, "data-unusable", "data=\"%s\" why=\"cannot store the keyspaces\"",
+                  stage->config->data);
+    }
+    return is_stored;
+}
+
 /* Nobody listens meanwhile: who knocks is told at once that nobody is there. */
 static int join(struct stage *stage, bool *ret_stopped) {
     listening_close(&stage->listening);
     arrivals_turn_away(&stage->early);
-    switch (joining_wait(stage->config, &stage->signals, &stage->node.founding_fingerprint, &stage->log,
-                         &stage->addresses_from_seed)) {
+    switch (joining_wait(stage->config, &stage->settings, &stage->signals, &stage->node.founding_fingerprint,
+                         &stage->log, &stage->addresses_from_seed)) {
     case JOINING_IS_MEMBER:
         stage->kept.addresses = buffer_view(&stage->addresses_from_seed);
-        return listen_for_all(stage) ? 0 : EXIT_CODE_FAILURE;
+        return store_joined_keyspaces(stage) && listen_for_all(stage) ? 0 : EXIT_CODE_FAILURE;
     case JOINING_NEEDS_NEW_ID:
         stage->change_identity = identity_adopt_generation;
         *ret_stopped = true;
@@ -300,6 +320,7 @@ static int read_kept_log(struct stage *stage) {
         log_event(CONFIG_LOG_ERROR, "configuration", "why=\"%s\"", error.text);
         return EXIT_CODE_CONFIGURATION;
     }
+    start_settings_refresh(&stage->settings, config);
     return 0;
 }
 
@@ -342,14 +363,12 @@ static uint64_t place_seed(const struct config *config) {
     return store_hash_seed(config->secrets.cluster);
 }
 
-/* The users with whom the cluster was born; it may have others since. */
-static void read_users(struct stage *stage) {
+static void log_unused_users(const struct stage *stage) {
+    const struct view configured = buffer_view(&stage->settings.own_users);
     struct stored_table kept;
     struct table_record record;
-    config_users(stage->config, &stage->users);
-    bool are_old = buffer_size(&stage->users) > 0 &&
-                   stored_table_decode(buffer_view(&stage->birth.tables[TABLE_USERS]), &kept) &&
-                   table_record_decode(kept.record, &record) && !view_equal(record.table, buffer_view(&stage->users));
+    bool are_old = configured.size > 0 && stored_table_decode(buffer_view(&stage->birth.tables[TABLE_USERS]), &kept) &&
+                   table_record_decode(kept.record, &record) && !view_equal(record.table, configured);
     if (are_old) {
         log_event(CONFIG_LOG_INFO, "users-of-configuration-unused",
                   "why=\"users have been changed by command, so the user and requirepass lines are ignored\"");
@@ -439,6 +458,15 @@ static void set_losses(struct shard_options *options, const struct stage *stage)
     options->cluster_version = (uint16_t)birth->cluster_version;
 }
 
+static void set_settings(struct shard_options *options, const struct stage *stage) {
+    const struct start_settings *settings = &stage->settings;
+    log_unused_users(stage);
+    options->users = settings->users;
+    options->has_inherited_users = buffer_size(&settings->inherited.users) > 0;
+    options->has_inherited_keyspaces = buffer_size(&settings->inherited.keyspaces) > 0;
+    options->offer = buffer_view(&settings->offer);
+}
+
 /* False when there is no randomness to be had. */
 static bool make_loops(struct stage *stage) {
     struct node *node = &stage->node;
@@ -453,7 +481,7 @@ static bool make_loops(struct stage *stage) {
         .tables = stage->birth.tables,
         .table_promises = stage->birth.table_promises,
         .shard_count = node->shard_count,
-        .keyspaces = stage->birth.keyspaces.version > 0 ? &stage->birth.keyspaces : &config->keyspaces,
+        .keyspaces = stage->birth.keyspaces.version > 0 ? &stage->birth.keyspaces : &stage->settings.keyspaces,
         .secrets = config->secrets,
         .protocol = protocol_spoken,
         .run = node->run,
@@ -480,8 +508,7 @@ static bool make_loops(struct stage *stage) {
     set_sizes(&options, stage);
     set_losses(&options, stage);
     config_add_addresses(config, &stage->configured_addresses);
-    read_users(stage);
-    options.users = buffer_view(&stage->users);
+    set_settings(&options, stage);
     options.configured_addresses = buffer_view(&stage->configured_addresses);
     bool is_member = ring_find_member(stage->ring, config->node, &options.self);
     ENSURE(is_member); /* make_ring() has seen to it */
@@ -653,7 +680,7 @@ static void wait_for_end(struct stage *stage) {
 static int run_loops(struct stage *stage) {
     struct node *node = &stage->node;
     struct loop *loops = atomic_load(&node->loops);
-    node->self_check = self_check_new(node, buffer_view(&stage->users));
+    node->self_check = self_check_new(node, &stage->settings);
     loops[0].acceptor = acceptor_new(&loops[0], &stage->listening, &stage->early);
     for (uint32_t index = 0; index < node->shard_count; index++) {
         if (!loop_start(&loops[index])) {
@@ -690,6 +717,7 @@ static int run_above_leaf(struct stage *stage) {
               "version=%s protocol=%u node=%s members=%zu shards=%u data=\"%s\" new=%s clean=%s", GRAMME_VERSION,
               protocol_spoken, id, config->member_count, node->shard_count, config->data,
               stage->birth.is_new ? "yes" : "no", stage->birth.was_clean ? "yes" : "no");
+    start_settings_record(&stage->settings, config);
     bool is_stopped = false;
     int code = make_log(stage, &is_stopped);
     if (code == 0 && !is_stopped) {
@@ -789,6 +817,7 @@ int server_run(struct config *config) {
         return EXIT_CODE_FAILURE;
     }
     node->mail = mail_new(node->shard_count);
+    start_settings_prepare(&stage.settings, config);
     int code = run_listening(&stage);
     monitor_end(stage.monitor);
     watch_free(node->watch);
@@ -797,7 +826,7 @@ int server_run(struct config *config) {
     store_birth_release(&stage.birth);
     buffer_release(&stage.configured_addresses);
     buffer_release(&stage.addresses_from_seed);
-    buffer_release(&stage.users);
+    start_settings_release(&stage.settings);
     listening_close(&stage.listening);
     arrivals_turn_away(&stage.early);
     mail_free(node->mail);

@@ -509,6 +509,18 @@ void store_birth_release(struct store_birth *birth) {
     buffer_release(&birth->redo_records);
 }
 
+enum leaf_status store_replace_keyspaces(struct leaf_port *port, uint32_t shard_count,
+                                         const struct keyspace_table *configured) {
+    struct leaf_batch batch = {0};
+    struct buffer record = {0};
+    keyspace_table_encode(&record, configured);
+    put_for_shards(&batch, "keysp", shard_count, buffer_view(&record));
+    const enum leaf_status status = leaf_submit_and_wait(port, &batch, DURABILITY_SYNC);
+    buffer_release(&record);
+    leaf_batch_release(&batch);
+    return status;
+}
+
 enum leaf_status store_mark_clean_stop(struct leaf_port *port, uint64_t stop) {
     struct leaf_batch batch = {0};
     uint64_t number = htole64(stop);

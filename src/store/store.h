@@ -123,6 +123,9 @@ struct store_opening {
 };
 enum leaf_status store_open_metadata(struct leaf_port *port, const struct store_opening *opening,
                                      struct store_birth *ret_birth);
+/* For a node that has learnt its `configured_keyspaces` only after opening the store, and before its shards start. */
+enum leaf_status store_replace_keyspaces(struct leaf_port *port, uint32_t shard_count,
+                                         const struct keyspace_table *configured);
 void store_birth_release(struct store_birth *birth);
 /* Nothing may be written afterwards. `stop` is a number that no other stop has, not 0. */
 enum leaf_status store_mark_clean_stop(struct leaf_port *port, uint64_t stop);

@@ -110,9 +110,9 @@ static const struct {
     [FINDING_CERTIFICATE_REJECTED] = {"certificate-rejected", SEVERITY_WARNING,
                                       "cannot use its changed certificate files and would fail after a restart: "
                                       "'certificate-unusable' in its log has the cause"},
-    [FINDING_CONFIG_INVALID] =
-        {"config-invalid", SEVERITY_WARNING,
-         "would not start again with its changed configuration file: 'config-invalid' in its log has the cause"},
+    [FINDING_CONFIG_INVALID] = {"config-invalid", SEVERITY_WARNING,
+                                "would not start again with its changed configuration file: 'config-invalid' or "
+                                "'edit-needs-command' in its log has the cause"},
     [FINDING_RESTART_NEEDED] =
         {"restart-needed", SEVERITY_WARNING,
          "does not use the changed '$' in its configuration file yet: restart it, or undo the change"},

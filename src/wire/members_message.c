@@ -1,10 +1,5 @@
 #include "wire/members_message.h"
 
-void members_hash_users(const struct secret *secret, struct view users, uint8_t ret_hash[16]) {
-    const uint64_t plain = htole64(hash64(users, 0));
-    siphash128(secret, view_of(&plain, sizeof(plain)), ret_hash);
-}
-
 static void write_word(struct buffer *buffer, const char *word) {
     write_sized(buffer, view_of_string(word));
 }
@@ -31,7 +26,6 @@ bool members_read_seeker(struct reader *reader, struct members_seeker *ret_seeke
 void members_write_request(struct buffer *buffer, const struct members_request *request) {
     write_bytes(buffer, view_of(request->challenge.bytes, sizeof(request->challenge.bytes)));
     write_u16(buffer, request->protocol);
-    write_sized(buffer, request->users_hash);
     members_write_seeker(buffer, &request->seeker);
 }
 
@@ -39,15 +33,18 @@ bool members_read_request(struct view bytes, struct members_request *ret_request
     struct reader reader = reader_of(bytes);
     read_into(&reader, ret_request->challenge.bytes, sizeof(ret_request->challenge.bytes));
     ret_request->protocol = read_u16(&reader);
-    ret_request->users_hash = read_sized(&reader);
     return members_read_seeker(&reader, &ret_request->seeker);
 }
 
 void members_write_found(struct buffer *buffer, const struct members_found *found) {
     write_u32(buffer, found->shape.partition_count);
     write_u8(buffer, (uint8_t)found->shape.replica_count);
-    write_u64(buffer, found->keyspaces_version);
-    write_digest(buffer, found->keyspaces);
+    write_sized(buffer, found->keyspaces);
+    write_u64(buffer, found->users_version);
+    write_sized(buffer, found->users);
+    write_u64(buffer, found->shared_version);
+    write_sized(buffer, found->shared);
+    write_sized(buffer, found->offer);
     write_u8(buffer, found->is_staged ? 1 : 0);
     write_sized(buffer, found->events);
     write_bytes(buffer, found->addresses);
@@ -57,8 +54,12 @@ bool members_read_found(struct view bytes, struct members_found *ret_found) {
     struct reader reader = reader_of(bytes);
     ret_found->shape.partition_count = read_u32(&reader);
     ret_found->shape.replica_count = read_u8(&reader);
-    ret_found->keyspaces_version = read_u64(&reader);
-    ret_found->keyspaces = read_digest(&reader);
+    ret_found->keyspaces = read_sized(&reader);
+    ret_found->users_version = read_u64(&reader);
+    ret_found->users = read_sized(&reader);
+    ret_found->shared_version = read_u64(&reader);
+    ret_found->shared = read_sized(&reader);
+    ret_found->offer = read_sized(&reader);
     ret_found->is_staged = read_u8(&reader) != 0;
     ret_found->events = read_sized(&reader);
     ret_found->addresses = read_bytes(&reader, reader_left(&reader));

@@ -29,14 +29,10 @@ struct members_seeker {
 void members_write_seeker(struct buffer *buffer, const struct members_seeker *seeker);
 bool members_read_seeker(struct reader *reader, struct members_seeker *ret_seeker);
 
-/* A keyed hash of a table of users, which reveals nothing about its passwords. */
-void members_hash_users(const struct secret *secret, struct view users, uint8_t ret_hash[16]);
-
 /* The request in SEEK (server/joining.h). */
 struct members_request {
     struct challenge challenge; /* for the seed */
     uint16_t protocol;          /* the seeker's newest */
-    struct view users_hash;     /* empty: the seed does not compare the users; borrowed */
     struct members_seeker seeker;
 };
 
@@ -46,8 +42,12 @@ bool members_read_request(struct view bytes, struct members_request *ret_request
 /* The answer to SEEK, which follows the seed's proof. */
 struct members_found {
     struct ring_options shape;
-    uint64_t keyspaces_version; /* 0: those of the configuration, which must be the same everywhere */
-    struct digest keyspaces;
+    struct view keyspaces; /* an encoded table */
+    uint64_t users_version;
+    struct view users;
+    uint64_t shared_version;
+    struct view shared; /* the settings that CONFIG SET has changed for all nodes */
+    struct view offer;  /* those of the member's configuration that another node can inherit */
     bool is_staged;     /* it may be a member any moment */
     struct view events; /* the whole log, as membership_encode() writes it; borrowed */
     /* Where members are now, as addresses_list_add() writes it. */

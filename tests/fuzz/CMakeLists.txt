@@ -23,7 +23,8 @@ foreach(source ${sources})
         # The server's layer is not built for fuzzing. The reader of configurations needs no more of it than this.
         set(reader ${CMAKE_SOURCE_DIR}/src/server)
         file(GLOB reader_sources CONFIGURE_DEPENDS ${reader}/config/*.c ${reader}/config.c ${reader}/config_text.c
-             ${reader}/folder.c ${reader}/memory.c ${reader}/control_group.c)
+             ${reader}/folder.c ${reader}/memory.c ${reader}/control_group.c ${reader}/buffer_printf.c
+             ${reader}/cluster_settings/lines.c)
         target_sources(${target} PRIVATE ${reader_sources})
         target_include_directories(${target} PRIVATE ${CMAKE_SOURCE_DIR}/src)
         target_compile_definitions(${target} PRIVATE _GNU_SOURCE)

@@ -2,6 +2,7 @@
  * its encoding before it, as editors put it there. Any bytes that can be written as a word are read back. */
 #include "base/buffer.h"
 #include "base/ensure.h"
+#include "server/cluster_settings/lines.h"
 #include "server/config.h"
 #include "server/config/environment.h"
 #include "server/config/settings.h"
@@ -17,6 +18,28 @@ static void note(void *context, struct view name, struct view value) {
     buffer_append_view(context, value);
 }
 
+/* The lines of the last start come from a file, so they may be any bytes. A new cluster agrees with its own lines. */
+static void judge_edits(const struct config *config, struct view recorded) {
+    struct membership log = {0};
+    struct buffer lines = {0};
+    struct buffer text = {0};
+    struct line line;
+    struct ring *ring = config_ring(config);
+    config_add_members(config, &log);
+    const struct cluster_settings cluster = {.log = &log, .ring = ring, .keyspaces = &config->keyspaces};
+    lines_of_config(config, VIEW(""), &lines);
+    ENSURE(!lines_find_contradiction(buffer_view(&lines), LINE_KEYSPACE, &cluster, &line));
+    ENSURE(lines_judge_edits(VIEW(""), buffer_view(&lines), &cluster, &text, &text) != EDIT_IS_IGNORED);
+    ENSURE(lines_judge_edits(buffer_view(&lines), buffer_view(&lines), &cluster, &text, &text) == EDIT_AGREES);
+    while (recorded.size > 0) {
+        (void)lines_judge_edits(view_take_until(&recorded, '#'), buffer_view(&lines), &cluster, &text, &text);
+    }
+    buffer_release(&lines);
+    buffer_release(&text);
+    membership_release(&log);
+    ring_free(ring);
+}
+
 static bool describe(struct view text, struct buffer *ret_description) {
     struct config config;
     struct config_error error = {""};
@@ -26,7 +49,7 @@ static bool describe(struct view text, struct buffer *ret_description) {
     }
     config_describe(&config, true, note, ret_description);
     keyspace_table_encode(ret_description, &config.keyspaces);
-    ring_free(config_ring(&config));
+    judge_edits(&config, text);
     config_release(&config);
     return true;
 }

@@ -1,9 +1,9 @@
 #include "cli/certificates/authority.h"
 #include "cli/certificates/cert_show.h"
 #include "cli/certificates/certificate_access.h"
-#include "cli/setup/cluster_inquiry.h"
 #include "cli/command.h"
 #include "cli/options.h"
+#include "server/cluster_settings/inquiry.h"
 #include "tls/acceptance.h"
 
 #include <errno.h>
@@ -117,10 +117,12 @@ static int check_authority(const struct cert_call *call, const struct config *co
 /* The certificate contains both ids. Only the node's own socket is asked, because a node that is not set up yet may
  * share its address with an unrelated one. */
 static int check_node(const struct cert_call *call, const struct config *config) {
-    struct inquiry inquiry = cluster_inquire_at(config, config->unix_socket);
+    struct inquiry inquiry = {0};
+    cluster_inquire_at(config, config->unix_socket, &inquiry);
     struct member_index member;
-    bool is_stranger = inquiry.result == INQUIRY_ACCEPTED && !ring_find_member(inquiry.ring, config->node, &member);
-    ring_free(inquiry.ring);
+    bool is_stranger =
+        inquiry.result == INQUIRY_ACCEPTED && !ring_find_member(inquiry.answer.ring, config->node, &member);
+    cluster_answer_release(&inquiry.answer);
     if (inquiry.result == INQUIRY_OTHER_CLUSTER) {
         command_complain(call->command, "the node at %s has a different cluster-id than %s: correct the file",
                          config->unix_socket, config->path);

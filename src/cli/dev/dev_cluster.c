@@ -217,8 +217,8 @@ static void write_config(struct buffer *text, const struct dev_cluster *cluster,
         config_append_path(text, "unix-socket", cluster->nodes[own].unix_socket, "");
     }
     buffer_printf(text, "http-port %u\n", cluster->nodes[own].http_port);
-    buffer_printf(text, "dynamodb-port %u\ndynamodb-secret %s\ndynamodb-tables-grow yes\n",
-                  cluster->nodes[own].dynamodb_port, birth->dynamodb_secret);
+    buffer_printf(text, "dynamodb-port %u\ndynamodb-secret %s\n", cluster->nodes[own].dynamodb_port,
+                  birth->dynamodb_secret);
     /* The nodes share one machine or cgroup, and each would otherwise size its cache as if it were alone. */
     buffer_printf(text, "object-buffer %llumb\n",
                   (unsigned long long)(memory_of_machine() / 3 / cluster->node_count >> 20) + 1);

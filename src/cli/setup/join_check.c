@@ -1,11 +1,31 @@
 #include "cli/setup/join_check.h"
 
 #include "cli/certificates/authority.h"
-#include "cli/setup/cluster_inquiry.h"
+#include "admin/operator.h"
 #include "cli/command.h"
 #include "ring/regions.h"
+#include "server/cluster_settings/inherited.h"
+#include "server/cluster_settings/lines.h"
+#include "server/config_users.h"
 
 #include <strings.h>
+
+/* The new node gets a copy of the member's lines, which the cluster must not contradict. */
+static int check_lines(struct new_nodes *nodes, const struct config *member, const struct cluster_answer *answer) {
+    struct buffer users = {0};
+    struct buffer lines = {0};
+    struct buffer why = {0};
+    config_users(member, &users);
+    lines_of_config(member, buffer_view(&users), &lines);
+    const int code = inherited_contradicts(buffer_view(&lines), MEMBERS_INQUIRY_ID, answer, &why)
+                         ? new_nodes_fail(nodes, EXIT_CODE_CONFIGURATION, "%s: %.*s; correct or remove that line",
+                                          nodes->member, (int)buffer_size(&why), (const char *)buffer_view(&why).data)
+                         : EXIT_CODE_OK;
+    buffer_release(&users);
+    buffer_release(&lines);
+    buffer_release(&why);
+    return code;
+}
 
 static int check_settings(struct new_nodes *nodes, struct config *member, const struct inquiry *inquiry) {
     struct config_error error;
@@ -15,29 +35,16 @@ static int check_settings(struct new_nodes *nodes, struct config *member, const 
                          nodes->member, inquiry->problem);
         return EXIT_CODE_OK;
     }
-    if (inquiry->result == INQUIRY_OTHER_USERS) {
-        return new_nodes_fail(nodes, EXIT_CODE_CONFIGURATION,
-                              "the running cluster has a different password or different users than %s: if its members "
-                              "get them from variables such as GRAMME_REQUIREPASS, set those for this command too",
-                              nodes->member);
-    }
     if (inquiry->result != INQUIRY_ACCEPTED) {
         return new_nodes_fail(
             nodes, EXIT_CODE_CONFIGURATION,
             "the running cluster has a different %s than %s: give the current configuration of one of its members",
             inquiry->result == INQUIRY_OTHER_SECRET ? "cluster-secret" : "cluster-id", nodes->member);
     }
-    if (!config_take_shape(member, ring_options_at_birth(inquiry->ring), &error)) {
+    if (!config_take_shape(member, inquiry->answer.found.shape, &error)) {
         return new_nodes_fail(nodes, EXIT_CODE_CONFIGURATION, "%s", error.text);
     }
-    if (inquiry->keyspaces_version == 0 &&
-        !digest_equal(inquiry->keyspaces, keyspace_table_digest(&member->keyspaces))) {
-        return new_nodes_fail(
-            nodes, EXIT_CODE_CONFIGURATION,
-            "the running cluster has different quorums or keyspaces than %s: make the file match GRAMME.KEYSPACES",
-            nodes->member);
-    }
-    return EXIT_CODE_OK;
+    return check_lines(nodes, member, &inquiry->answer);
 }
 
 /* A new node may take over the address of a dead member that it is going to replace. */
@@ -117,8 +124,9 @@ static int check_region(struct new_nodes *nodes, const struct ring *ring) {
 
 /* Asking at the address also finds a member that has moved there, or that goes by another name. */
 static int check_vacancy(struct new_nodes *nodes, const struct config *member) {
-    struct inquiry occupant = cluster_inquire_at(member, nodes->nodes[0].address);
-    ring_free(occupant.ring);
+    struct inquiry occupant = {0};
+    cluster_inquire_at(member, nodes->nodes[0].address, &occupant);
+    cluster_answer_release(&occupant.answer);
     return occupant.result == INQUIRY_NO_ANSWER
                ? EXIT_CODE_OK
                : new_nodes_fail(nodes, EXIT_CODE_FAILURE,
@@ -158,11 +166,15 @@ int join_check(struct new_nodes *nodes) {
     int code = check_authority(nodes, &member);
     code = code == EXIT_CODE_OK ? check_vacancy(nodes, &member) : code;
     if (code == EXIT_CODE_OK) {
-        struct inquiry inquiry = cluster_inquire(&member);
+        struct inquiry inquiry = {0};
+        cluster_inquire_at(&member, member.unix_socket, &inquiry);
+        cluster_inquire_at(&member, member.members[member.self].client_address, &inquiry);
+        cluster_inquire_of_others(&member, &inquiry);
+        const struct ring *ring = inquiry.answer.ring;
         code = check_settings(nodes, &member, &inquiry);
-        code = code == EXIT_CODE_OK ? check_address(nodes, &member, inquiry.ring) : code;
-        code = code == EXIT_CODE_OK && inquiry.ring != NULL ? check_region(nodes, inquiry.ring) : code;
-        ring_free(inquiry.ring);
+        code = code == EXIT_CODE_OK ? check_address(nodes, &member, ring) : code;
+        code = code == EXIT_CODE_OK && ring != NULL ? check_region(nodes, ring) : code;
+        cluster_answer_release(&inquiry.answer);
     }
     config_release(&member);
     return code;

@@ -219,7 +219,6 @@ static int write_founded(struct new_nodes *nodes, struct buffer *to) {
     draw_id(dynamodb_secret);
     buffer_printf(to, "cluster-id %s\ncluster-secret %s\ndynamodb-secret %s\n", cluster, secret, dynamodb_secret);
     buffer_printf(to, "redis-mode %s\n", nodes->redis_mode != NULL ? nodes->redis_mode : "standalone");
-    buffer_printf(to, "dynamodb-tables-grow yes\n");
     if (nodes->speaks_tls) {
         buffer_printf(to, "tls-clients yes\ntls-auth-clients-user uri\ntls-peers require\nrequirepass %s\n",
                       nodes->password);

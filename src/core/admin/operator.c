@@ -322,25 +322,6 @@ static void answer_text(struct shard *shard, const struct origin *origin, struct
 
 /* ---- who wants to join ---- */
 
-static bool is_hash_of_own_users(const struct shard *shard, const struct secret *secret, struct view hash) {
-    uint8_t own[16];
-    members_hash_users(secret, users_table(shard), own);
-    return view_equal(hash, view_of(own, sizeof(own)));
-}
-
-/* Users that come from the configuration are not sent to other nodes, so a new node with other users would let clients
- * bypass them. A member that is refilling is not checked, or a rolling restart could not change a password. */
-static bool lacks_users(const struct shard *shard, const struct members_seeker *seeker, struct view users_hash) {
-    const struct token_secrets *secrets = &shard->options.secrets;
-    struct member_index member;
-    if (users_hash.size == 0 || shard->users->table->version > 0 || users_table(shard).size == 0 ||
-        (ring_find_member(shard->ring, seeker->member.id, &member) && ring_phase(shard->ring) != RING_GATHERING)) {
-        return false;
-    }
-    return !is_hash_of_own_users(shard, &secrets->current, users_hash) &&
-           !(secrets->has_previous && is_hash_of_own_users(shard, &secrets->previous, users_hash));
-}
-
 static bool is_valid_member(const struct member *member) {
     struct membership log = {0};
     const struct membership_event join = {
@@ -359,7 +340,7 @@ static const char *seeker_problem(const struct shard *shard, const struct member
         !node_id_equal(request->seeker.member.id, MEMBERS_INQUIRY_ID)) {
         return MEMBERS_RELEASE_TOO_OLD;
     }
-    return lacks_users(shard, &request->seeker, request->users_hash) ? MEMBERS_OTHER_USERS : NULL;
+    return NULL;
 }
 
 /* The log has only the addresses that members have joined with. A node that has lost its data and moved needs the
@@ -378,11 +359,17 @@ static void answer_seeker(struct shard *shard, struct node_id seeker, struct vie
     struct buffer events = {0};
     struct buffer body = {0};
     struct buffer text = {0};
+    struct buffer keyspaces = {0};
     membership_encode(&events, &shard->roster->log, 0);
+    keyspace_table_encode(&keyspaces, shard->options.keyspaces);
     struct members_found found = {
         .shape = ring_options_at_birth(shard->ring),
-        .keyspaces_version = shard->options.keyspaces->version,
-        .keyspaces = keyspace_table_digest(shard->options.keyspaces),
+        .keyspaces = arena_adopt(&shard->scratch, &keyspaces),
+        .users_version = shard->users->table->version,
+        .users = users_table(shard),
+        .shared_version = shard->tables->of[TABLE_SETTINGS].version,
+        .shared = cluster_table_contents(&shard->tables->of[TABLE_SETTINGS]),
+        .offer = shard->options.offer,
         .is_staged = stage_has(shard, seeker),
         .events = buffer_view(&events),
         .addresses = present_addresses(shard),

@@ -21,8 +21,6 @@
 
 struct shard;
 
-#define MEMBERS_OTHER_USERS "WRONGCLUSTER this node was configured with a different password or different users"
-
 /* A SEEK with this id only checks its cluster id and secret, and is not listed as a node that waits to join. */
 #define MEMBERS_INQUIRY_ID ((struct node_id){"only an inquiry"})
 

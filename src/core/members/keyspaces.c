@@ -249,10 +249,30 @@ static void adapt_default_quorums(struct shard *shard) {
     keyspaces_publish(shard, &table);
 }
 
+/* ---- inherited keyspaces ---- */
+
+/* A change that changes nothing still makes a version, which then takes the place of every member's configuration. */
+static void store_inherited(struct shard *shard) {
+    struct keyspaces *keyspaces = shard->keyspaces;
+    if (!shard->options.has_inherited_keyspaces || shard->options.keyspaces->version > 0 || !shard_is_first(shard) ||
+        shard_now(shard).ns < keyspaces->asks_at.ns || !lanes_reach_all(shard)) {
+        return;
+    }
+    const struct keyspace_change change = keyspace_change_none();
+    struct buffer encoded = {0};
+    keyspace_change_encode(&encoded, &change);
+    const struct operation operation = {.kind = OPERATION_KEYSPACES,
+                                        .value = arena_adopt(&shard->scratch, &encoded),
+                                        .deadline_ms = shard->options.deadline_ms};
+    keyspaces->asks_at = instant_after_ms(shard_now(shard), shard->options.deadline_ms);
+    shard->up.route(shard, &operation, &(struct origin){.kind = ORIGIN_NOBODY});
+}
+
 void keyspaces_beat(struct shard *shard) {
     keep(shard);
     keyspace_switch_tick(shard);
     adapt_default_quorums(shard);
+    store_inherited(shard);
 }
 
 /* ---- for those who look ---- */

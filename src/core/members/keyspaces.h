@@ -27,6 +27,7 @@ struct keyspaces {
     uint64_t wanted;             /* on its way to the disk; 0: nothing is */
     bool is_replaced;            /* what is on its way, by another of its version */
     struct keyspace_table *next; /* it is published once all shards await it; NULL until there is one */
+    struct instant asks_at;      /* when a node with inherited keyspaces next asks the cluster to store them */
     struct everyone_debts done;  /* their times are versions */
 };
 

@@ -502,12 +502,13 @@ void table_changes_receive(struct cluster_table *table, const struct source *sou
     }
 }
 
-/* The members have changed, or one of them may not vote on this version. */
+/* The members have changed, or one of them may not vote on this version, or this node has inherited version 0. */
 static void renew(struct cluster_table *table) {
     struct shard *shard = table->shard;
     bool is_abstaining = !table->changes.paxos.is_wiped && table->changes.paxos.machine.abstain_below > table->version;
-    if (table->version == 0 || change_in(table, CHANGE_WAITING) != NULL || change_in(table, CHANGE_PROPOSED) != NULL ||
-        (table_has_current_voters(table) && !is_abstaining)) {
+    const bool is_due = table->version == 0 ? table->kind->id == TABLE_USERS && shard->options.has_inherited_users
+                                            : !table_has_current_voters(table) || is_abstaining;
+    if (!is_due || change_in(table, CHANGE_WAITING) != NULL || change_in(table, CHANGE_PROPOSED) != NULL) {
         table->changes.renewal_due_since = (struct instant){0};
         return;
     }

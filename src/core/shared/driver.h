@@ -88,6 +88,10 @@ struct shard_options {
     /* store_birth.unsynced, lent for shard_new() only. NULL: the last run had the same `keyspaces`. */
     const struct unsynced_keys *unsynced;
     struct view users; /* the table of the configuration (users/table.h), version 0: lent for shard_new() alone */
+    /* Version 0 of these came from another node, so this one has the cluster store it as version 1. */
+    bool has_inherited_users;
+    bool has_inherited_keyspaces;
+    struct view offer;                   /* the settings for nodes that join, which the core does not read; borrowed */
     const struct buffer *tables;         /* store_birth.tables: the same, or NULL */
     const struct buffer *table_promises; /* store_birth.table_promises: the same, or NULL */
     struct view addresses;               /* that the store has (roster_read()): lent for shard_new() alone */

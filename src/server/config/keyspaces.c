@@ -38,6 +38,7 @@ bool parse_region_option(struct parser *parser, struct keyspace_line *keyspace, 
 static bool parse_keyspace_option(struct parser *parser, struct keyspace_line *keyspace, struct view name,
                                   struct view value) {
     int option = option_of(name);
+    keyspace->options |= 1U << option;
     switch (option) {
     case QUORUM_READ:
     case QUORUM_WRITE:
@@ -46,22 +47,22 @@ static bool parse_keyspace_option(struct parser *parser, struct keyspace_line *k
         return keyspace->quorums[option] != 0 ? parser_fail(parser, "'%.*s' is set twice", SHOWN(name))
                                               : parse_number(parser, keyspace_option_names[option], value, 1,
                                                              LIMIT_REPLICAS, &keyspace->quorums[option]);
-    case QUORUM_COUNT:
+    case OPTION_CONFLICT:
         return keyspace->conflict != NOT_SAID
                    ? parser_fail(parser, "'%.*s' is set twice", SHOWN(name))
                    : parse_choice(parser, "conflict", value, conflict_names, &keyspace->conflict);
-    case QUORUM_COUNT + 1:
+    case OPTION_DURABILITY:
         return keyspace->durability != NOT_SAID
                    ? parser_fail(parser, "'%.*s' is set twice", SHOWN(name))
                    : parse_choice(parser, "durability", value, durability_names, &keyspace->durability);
-    case QUORUM_COUNT + 2:
+    case OPTION_MAX_BYTES:
         return keyspace->max_bytes != 0 ? parser_fail(parser, "'%.*s' is set twice", SHOWN(name))
                                         : parse_size(parser, "maxmemory", value, 0, &keyspace->max_bytes);
-    case QUORUM_COUNT + 3:
+    case OPTION_POLICY:
         return keyspace->policy != NOT_SAID
                    ? parser_fail(parser, "'%.*s' is set twice", SHOWN(name))
                    : parse_choice(parser, "maxmemory-policy", value, policy_names, &keyspace->policy);
-    case QUORUM_COUNT + 4:
+    case OPTION_CONSISTENCY:
         return keyspace->consistency != NOT_SAID
                    ? parser_fail(parser, "'%.*s' is set twice", SHOWN(name))
                    : parse_choice(parser, "consistency", value, consistency_names, &keyspace->consistency);
@@ -275,7 +276,17 @@ static bool check_consistency(struct parser *parser, const struct keyspace *keys
     return problem == NULL || parser_fail(parser, "%s", problem);
 }
 
+static unsigned default_options(const struct parser *parser) {
+    unsigned options = 0;
+    for (unsigned option = 0; option < OPTION_COUNT; option++) {
+        options |= settings_line_of(parser, keyspace_option_names[option]) != 0 ? 1U << option : 0;
+    }
+    return options;
+}
+
 bool finish_keyspaces(struct parser *parser) {
+    const unsigned inherited = default_options(parser) & ~(1U << OPTION_MAX_BYTES | 1U << OPTION_POLICY);
+    parser->config.keyspace_options[0] = default_options(parser);
     struct keyspace_table *table = &parser->config.keyspaces;
     keyspace_table_init(table);
     table->keyspaces[0] = keyspace_from_line(parser, &parser->defaults);
@@ -295,6 +306,7 @@ bool finish_keyspaces(struct parser *parser) {
             !check_home(parser, &keyspace, line->line)) {
             return false;
         }
+        parser->config.keyspace_options[table->count] = line->options | inherited;
         bool added = keyspace_table_add(table, &keyspace);
         ENSURE(added);
     }

@@ -9,6 +9,17 @@
 
 enum { QUORUM_READ, QUORUM_WRITE, QUORUM_PRIMARY_READ, QUORUM_PRIMARY_WRITE, QUORUM_COUNT };
 
+/* The other entries of keyspace_option_names. */
+enum {
+    OPTION_CONFLICT = QUORUM_COUNT,
+    OPTION_DURABILITY,
+    OPTION_MAX_BYTES,
+    OPTION_POLICY,
+    OPTION_CONSISTENCY,
+    OPTION_FIRST_OF_REGIONS,
+    OPTION_COUNT = OPTION_FIRST_OF_REGIONS + REGION_OPTION_COUNT,
+};
+
 enum { NOT_SAID = -1, SETTINGS_MOST = CONFIG_SETTINGS_MAX, MEMBER_WEIGHT_MAX = 1000 };
 
 /* A setting from the environment counts as this line plus its index. No file has that many lines. */
@@ -29,6 +40,7 @@ struct keyspace_line {
     uint64_t max_bytes;
     struct region_options regions;
     unsigned region_options; /* a bit for each one that the line sets */
+    unsigned options;        /* likewise, by keyspace_option_names */
 };
 
 struct parser {

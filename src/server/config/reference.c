@@ -38,8 +38,8 @@ static const struct description identity[] = {
          "`PEER-ADDRESS`. A node listens on its own two addresses unless `listen-clients` or `listen-peers` is set."},
     {"seed", .syntax = "seed HOST:PORT",
      .text = "The client address of a member of an existing cluster. Repeat the line for more seeds. A node that has "
-             "seeds and no data joins their cluster, and takes `partitions` and `replicas` from it. See "
-             "[Scaling](../operations/scaling.md)."},
+             "seeds and no data joins their cluster, and takes the cluster's settings from it. See "
+             "[Scaling](../operations/scaling.md#add-a-node)."},
     {0},
 };
 
@@ -92,10 +92,11 @@ static const struct description consistency[] = {
          "eviction policy, `write-scope all-regions` or `home-unreachable local`. In a cluster with several "
          "regions it needs a `home-region`."},
     {"read-quorum", .default_text = "a majority, N/2+1",
-     .text = "R, the number of nodes that must answer a read. R cannot be greater than N."},
+     .text = "R, the number of nodes that must answer a read. R cannot be greater than N. The default follows a change "
+             "of N."},
     {"write-quorum", .default_text = "a majority, N/2+1",
      .text = "W, the number of nodes that must store a write before the client gets its reply. W cannot be greater "
-             "than N."},
+             "than N. The default follows a change of N."},
     {"primary-read-quorum",
      .text = "How many of the R nodes must be replicas of the key, as opposed to fallback nodes. It cannot be greater "
              "than `read-quorum`. Without this setting the quorum is sloppy: a fallback node counts if too few "
@@ -191,7 +192,8 @@ static const struct description network[] = {
              "the permission for ten minutes."},
     {"dynamodb-tables-grow",
      .text = "With `yes`, a new table without the tag `gramme:buckets` starts with one bucket, which splits as the "
-             "table grows. The shards of its stream then close and have children. Use the same value on all nodes."},
+             "table grows. The shards of its stream then close and have children. Use the same value on all nodes. A "
+             "cluster that 0.6.0 or an earlier release created keeps the default `no`."},
     {"dynamodb-encrypted-disks",
      .text = "Declares that you have encrypted the disks of all nodes, for example with LUKS. Gramme neither encrypts "
              "nor checks them. Only with `yes-i-know` does `DescribeTable` report `SSEDescription`, for tables with an "
@@ -229,8 +231,8 @@ static const struct description network[] = {
      .text = "What kind of Redis server the ordinary client port appears to be. With `standalone`, `INFO` and `HELLO` "
              "report that mode, `CLUSTER NODES` fails, and commands such as `CLIENT PAUSE` and `CONFIG SET` cover the "
              "region. With `single`, all cluster commands fail too, and `cluster_enabled` is 0. "
-             "`gramme init` and `gramme dev` set `standalone` unless "
-             "you pass `--redis-mode`. Use the same value on all nodes. See "
+             "Use the same value on all nodes. A cluster that 0.6.0 or an earlier release created keeps the default "
+             "`cluster`. See "
              "[Compatibility](../guide/compatibility.md#the-reported-mode)."},
     {"sentinel-names", .syntax = "sentinel-names NAME[,NAME...]", .default_text = "`mymaster`",
      .text = "The master names that `SENTINEL MASTERS` lists and that `+switch-master` always announces. Add the names "
@@ -286,12 +288,12 @@ static const struct description resources[] = {
 
 static const struct description security[] = {
     {"requirepass", .syntax = "requirepass PASSWORD",
-     .text = "The password of the user `default` when the cluster is created. Use the same value on all nodes. The "
-             "line is ignored once users have been changed by command."},
+     .text = "The password of the user `default`. Use the same value on all nodes. Once a command has changed any "
+             "user, [change it by command](../operations/install.md#change-a-setting) too."},
     {"user", .syntax = "user NAME [RULE ...]",
-     .text = "Defines a user with Redis ACL rules when the cluster is created, for example `user shop on >secret "
-             "~cart:* +@read +@write`. Repeat the line for more users, and use the same lines on all nodes. The lines "
-             "are ignored once users have been changed by command."},
+     .text = "Defines a user with Redis ACL rules, for example `user shop on >secret "
+             "~cart:* +@read +@write`. Repeat the line for more users, and use the same lines on all nodes. Once a "
+             "command has changed any user, [change them by command](../operations/install.md#change-a-setting) too."},
     {"tls-cert-file", .text = "The node's certificate in PEM format, followed by any intermediate certificates. "
                               "Without it the node does not use TLS."},
     {"tls-key-file", .text = "The private key for `tls-cert-file`, in PEM format and without a passphrase."},
@@ -336,7 +338,8 @@ static const struct {
     {"The ring", NULL, replication},
     {"Quorums and keyspaces",
      "The settings in this section must be the same on all nodes, and they give the cluster its initial values. To "
-     "change them on a running cluster, use `GRAMME.KEYSPACE`, whose changes override the file. Settings outside a "
+     "change them on a running cluster, [use `GRAMME.KEYSPACE`](../operations/install.md#change-a-setting). Settings "
+     "outside a "
      "`keyspace` line apply to the default keyspace, which holds all other keys. [Concepts](../concepts.md) explains "
      "N, R and W.",
      consistency},

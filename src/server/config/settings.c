@@ -11,6 +11,7 @@
 #include "wire/key_event.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 static const char *const storage_names[] = {"rocksdb", "memory", NULL};
 const char *const log_level_names[] = {"debug", "info", "warning", "error", NULL};
@@ -321,7 +322,7 @@ static const struct setting settings[] = {
     {"dynamodb-cors-origins", .read = read_web_origins, .show = show_text,
      .place = {PLACE(config.dynamodb_cors_origins)}},
     {"dynamodb-encrypted-disks", YES(config.has_encrypted_disks)},
-    {"dynamodb-tables-grow", CHOICE(config.new_tables_grow, switch_names, 0)},
+    {"dynamodb-tables-grow", CHOICE(config.new_tables_grow, switch_names, 1)},
     {"dynamodb-strict-transaction-size", CHOICE(config.strict_transaction_size, switch_names, 0)},
     {"dynamodb-enforce-limits", CHOICE(config.enforces_table_limits, switch_names, 0), .is_live = true},
     {"dynamodb-secret", SECRET(config.dynamodb_secret)},
@@ -343,7 +344,7 @@ static const struct setting settings[] = {
     {"bootstrap-rate-limit", SIZE(config.bootstrap_bytes_per_s, 0, 0), .is_live = true},
     {"moved-port-offset", NUMBER(config.moved_port_offset, 0, 60000, CONFIG_MOVED_PORT_OFFSET)},
     {"answers-for", CHOICE(config.answers_for, answers_for_names, CONFIG_ANSWERS_FOR_CLUSTER)},
-    {"redis-mode", CHOICE(config.redis_mode, redis_mode_names, REDIS_MODE_CLUSTER)},
+    {"redis-mode", CHOICE(config.redis_mode, redis_mode_names, REDIS_MODE_STANDALONE)},
     {"sentinel-names", .read = read_master_names, .show = show_text, .place = {PLACE(config.sentinel_names)}},
     {"ordering", CHOICE(config.ordering, ordering_names, ORDERING_BULK)},
     {"slowlog-log-slower-than", .read = read_microseconds, .show = show_microseconds, .unit_us = UNIT_US,
@@ -552,6 +553,47 @@ struct setting_facts settings_facts(const char *name) {
     format_values(&settings[at], facts.values);
     format_default(&settings[at], facts.standard);
     return facts;
+}
+
+/* --- Settings that a node can take from its cluster -------------------------------------------------------------- */
+
+bool settings_is_inheritable(struct view name) {
+    static const char *const names[] = {"answers-for",
+                                        "backup-max-age",
+                                        "dynamodb-encrypted-disks",
+                                        "dynamodb-enforce-limits",
+                                        "dynamodb-strict-transaction-size",
+                                        "dynamodb-tables-grow",
+                                        "moved-port-offset",
+                                        "notify-keyspace-events",
+                                        "ordering",
+                                        "redis-mode",
+                                        "sentinel-names"};
+    bool is_listed = false;
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        is_listed = is_listed || view_equal(name, view_of_string(names[i]));
+    }
+    return is_listed;
+}
+
+bool settings_inherit(struct config *config, struct view name, struct view value) {
+    if (!settings_is_inheritable(name) || config->is_set[settings_index_of(name)]) {
+        return false;
+    }
+    const struct setting *setting = &settings[settings_index_of(name)];
+    struct config_error error;
+    struct parser *parser = calloc(1, sizeof(*parser));
+    ENSURE(parser != NULL);
+    parser->file_name = "";
+    parser->error = &error;
+    const bool is_valid = setting->read(parser, setting, value);
+    if (is_valid) {
+        memcpy((char *)config + (setting->place.at - offsetof(struct parser, config)),
+               (const char *)parser + setting->place.at, setting->place.size);
+    }
+    arena_release(&parser->arena);
+    free(parser);
+    return is_valid;
 }
 
 /* --- What a configuration means ---------------------------------------------------------------------------------- */

@@ -34,6 +34,11 @@ bool settings_is_repeatable(size_t index);
 /* `name` must be a setting. */
 struct setting_facts settings_facts(const char *name);
 
+/* Whether the setting should be equal on all nodes, and is no secret, so that a node can take it from another. */
+bool settings_is_inheritable(struct view name);
+/* Gives such a setting the value, unless the configuration sets it or the value is invalid. */
+bool settings_inherit(struct config *config, struct view name, struct view value);
+
 /* The name itself, unless it is another name of a setting. */
 struct view settings_main_name(struct view name);
 

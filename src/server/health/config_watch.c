@@ -2,6 +2,7 @@
 
 #include "base/ensure.h"
 #include "server/config/paths.h"
+#include "server/cluster_settings/sealed_file.h"
 #include "server/config_users.h"
 #include "server/health/file_stamp.h"
 #include "server/health/ignored_settings.h"
@@ -16,13 +17,14 @@
 struct edition {
     bool is_valid;
     struct config config;
-    struct buffer users;
+    struct buffer lines; /* server/cluster_settings/lines.h */
+    bool has_logged_refusal;
     struct health_report report; /* what is wrong regardless of the cluster's state */
 };
 
 struct config_watch {
     const struct config *running;
-    struct view running_users;
+    const struct start_settings *start;
     bool can_reload; /* a pipe cannot be read twice */
     uint64_t stamp;
 
@@ -30,12 +32,14 @@ struct config_watch {
     struct edition *edited;   /* NULL until the file changes */
     uint64_t checked_version; /* of the cluster's settings when `report` was made; 0: it must be made again */
     struct health_report report;
+    struct buffer recorded; /* the lines that the next start compares its own with */
+    bool must_record;       /* the data folder does not have them yet */
 };
 
 static void edition_free(struct edition *edition) {
     if (edition != NULL) {
         config_release(&edition->config);
-        buffer_release(&edition->users);
+        buffer_release(&edition->lines);
         free(edition);
     }
 }
@@ -55,12 +59,14 @@ static uint64_t stamp_of_files(const struct config *config) {
     return stamp;
 }
 
-struct config_watch *config_watch_new(const struct config *running, struct view users, int64_t started_at) {
+struct config_watch *config_watch_new(const struct config *running, const struct start_settings *start,
+                                      int64_t started_at) {
     struct config_watch *watch = calloc(1, sizeof(*watch));
     struct stat about;
     ENSURE(watch != NULL);
     watch->running = running;
-    watch->running_users = users;
+    watch->start = start;
+    buffer_append_view(&watch->recorded, buffer_view(&start->lines));
     bool has_file = stat(running->path, &about) == 0 && S_ISREG(about.st_mode);
     watch->can_reload = has_file || running->path[0] == '\0';
     bool was_edited_while_loading = has_file && about.st_mtim.tv_sec > started_at;
@@ -71,6 +77,7 @@ struct config_watch *config_watch_new(const struct config *running, struct view 
 
 void config_watch_free(struct config_watch *watch) {
     edition_free(watch->edited);
+    buffer_release(&watch->recorded);
     pthread_mutex_destroy(&watch->mutex);
     free(watch);
 }
@@ -136,13 +143,17 @@ static bool load(const struct config *running, struct config *config, struct con
     return true;
 }
 
-static struct edition *read_edition(const struct config *running) {
+static struct edition *read_edition(const struct config *running, const struct inherited *inherited) {
     struct edition *edition = calloc(1, sizeof(*edition));
     struct config_error error;
     ENSURE(edition != NULL);
     edition->is_valid = load(running, &edition->config, &error);
     if (edition->is_valid) {
-        config_users(&edition->config, &edition->users);
+        struct buffer users = {0};
+        config_users(&edition->config, &users);
+        lines_of_config(&edition->config, buffer_view(&users), &edition->lines);
+        buffer_release(&users);
+        inherited_apply(inherited, &edition->config);
         check_restart_settings(running, edition);
     } else {
         log_event(CONFIG_LOG_WARNING, "config-invalid", "why=\"%s\"", error.text);
@@ -151,13 +162,28 @@ static struct edition *read_edition(const struct config *running) {
     return edition;
 }
 
+static void record_lines(struct config_watch *watch) {
+    struct buffer lines = {0};
+    pthread_mutex_lock(&watch->mutex);
+    if (watch->must_record) {
+        buffer_append_view(&lines, buffer_view(&watch->recorded));
+    }
+    watch->must_record = false;
+    pthread_mutex_unlock(&watch->mutex);
+    if (buffer_size(&lines) > 0) {
+        (void)sealed_file_write(watch->running, RECORDED_LINES_FILE, buffer_view(&lines));
+    }
+    buffer_release(&lines);
+}
+
 void config_watch_poll(struct config_watch *watch) {
+    record_lines(watch);
     uint64_t stamp = stamp_of_files(watch->running);
     if (!watch->can_reload || stamp == watch->stamp) {
         return;
     }
     watch->stamp = stamp;
-    struct edition *edition = read_edition(watch->running);
+    struct edition *edition = read_edition(watch->running, &watch->start->inherited);
     pthread_mutex_lock(&watch->mutex);
     edition_free(watch->edited);
     watch->edited = edition;
@@ -165,21 +191,56 @@ void config_watch_poll(struct config_watch *watch) {
     pthread_mutex_unlock(&watch->mutex);
 }
 
-static struct health_report make_report(const struct config_watch *watch, const struct cluster_settings *cluster) {
+static void log_edit_needs_command(struct view what, struct view command) {
+    const struct edit_text text = edit_text_of(what, command);
+    log_event(CONFIG_LOG_WARNING, "edit-needs-command",
+              "line=\"%s\" command=\"%s\" meaning=\"the cluster has another "
+              "value, so this node would refuse to start; run the command, or undo the edit\"",
+              text.line, text.command);
+}
+
+static void judge_edits(struct config_watch *watch, const struct cluster_settings *cluster,
+                        struct health_report *report) {
+    struct edition *edited = watch->edited;
+    const struct view lines = buffer_view(&edited->lines);
+    if (watch->running->storage == CONFIG_STORAGE_MEMORY || view_equal(lines, buffer_view(&watch->recorded))) {
+        return;
+    }
+    struct buffer what = {0};
+    struct buffer command = {0};
+    const enum edit_status status = lines_judge_edits(buffer_view(&watch->recorded), lines, cluster, &what, &command);
+    if (status == EDIT_AGREES) {
+        buffer_clear(&watch->recorded);
+        buffer_append_view(&watch->recorded, lines);
+        watch->must_record = true;
+    } else if (status == EDIT_IS_IGNORED && !edited->has_logged_refusal) {
+        edited->has_logged_refusal = true;
+        log_edit_needs_command(buffer_view(&what), buffer_view(&command));
+    }
+    health_report_add_if(report, FINDING_CONFIG_INVALID, status == EDIT_IS_IGNORED);
+    buffer_release(&what);
+    buffer_release(&command);
+}
+
+static struct health_report make_report(struct config_watch *watch, const struct cluster_settings *cluster) {
     const struct edition *edited = watch->edited;
     struct health_report report = edited != NULL ? edited->report : (struct health_report){0};
     if (edited == NULL || edited->is_valid) {
         const struct config *config = edited != NULL ? &edited->config : watch->running;
-        ignored_settings_check(config, edited != NULL ? buffer_view(&edited->users) : watch->running_users, cluster,
-                               &report);
+        ignored_settings_check(config, buffer_view(edited != NULL ? &edited->lines : &watch->start->lines), cluster,
+                               buffer_size(&watch->start->inherited.keyspaces) > 0, &report);
         health_report_add_if(&report, FINDING_ACCEPTS_OLDER_DATA, config->accepts_older_data);
+    }
+    if (edited != NULL && edited->is_valid) {
+        judge_edits(watch, cluster, &report);
     }
     return report;
 }
 
 void config_watch_check(struct config_watch *watch, const struct cluster_settings *cluster,
                         struct health_report *report) {
-    uint64_t version = ring_version(cluster->ring) + cluster->keyspaces->version + cluster->users_version;
+    uint64_t version =
+        ring_version(cluster->ring) + cluster->keyspaces->version + cluster->users_version + cluster->shared_version;
     pthread_mutex_lock(&watch->mutex);
     if (version != watch->checked_version) {
         watch->checked_version = version;

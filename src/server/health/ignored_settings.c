@@ -1,13 +1,12 @@
 #include "server/health/ignored_settings.h"
 
-#include "server/config/settings.h"
-#include "users/table.h"
+#include "server/cluster_settings/lines.h"
 
 #include <stdio.h>
 
-static void add_named(struct health_report *report, enum finding_kind kind, const char *setting, struct view name) {
+static void add_named(struct health_report *report, enum finding_kind kind, struct view name) {
     char detail[HEALTH_DETAIL_BYTES_MAX + 1];
-    (void)snprintf(detail, sizeof(detail), "%s%.*s", setting, (int)name.size, (const char *)name.data);
+    (void)snprintf(detail, sizeof(detail), "%.*s", (int)name.size, (const char *)name.data);
     health_report_add(report, (struct health_entry){.kind = kind, .detail = view_of_string(detail)});
 }
 
@@ -19,7 +18,7 @@ static bool check_member(const struct member *configured, bool is_founder, const
                          struct health_report *report) {
     const struct member *original = membership_find_join(cluster->log, configured->id);
     if (original == NULL) {
-        add_named(report, FINDING_MEMBER_IGNORED, "", view_of_string(configured->client_address));
+        add_named(report, FINDING_MEMBER_IGNORED, view_of_string(configured->client_address));
         return false;
     }
     struct member_index index;
@@ -53,98 +52,31 @@ static void check_members(const struct config *config, const struct cluster_sett
     }
 }
 
-/* ---- keyspaces ---- */
+/* ---- keyspaces and users ---- */
 
-/* The name of a setting that differs, or NULL. With `only_set_in`, settings that it leaves out are not compared. */
-static const char *keyspace_difference(const struct keyspace *a, const struct keyspace *b,
-                                       const struct config *only_set_in) {
-    const struct {
-        const char *name;
-        bool differs;
-    } settings[] = {
-        {"consistency", a->consistency != b->consistency},
-        {"read-quorum", a->read_quorum != b->read_quorum},
-        {"write-quorum", a->write_quorum != b->write_quorum},
-        {"primary-read-quorum", a->primary_read_quorum != b->primary_read_quorum},
-        {"primary-write-quorum", a->primary_write_quorum != b->primary_write_quorum},
-        {"conflict", a->conflict != b->conflict},
-        {"durability", a->durability != b->durability},
-        {"maxmemory", a->max_bytes != b->max_bytes},
-        {"maxmemory-policy", a->policy != b->policy},
-        {"write-scope", a->regions.scope != b->regions.scope},
-        {"home-region", strcmp(a->regions.home, b->regions.home) != 0},
-        {"home-unreachable", a->regions.outage != b->regions.outage},
-        {"region-failover", a->regions.failover != b->regions.failover},
-    };
-    for (size_t i = 0; i < sizeof(settings) / sizeof(settings[0]); i++) {
-        if (settings[i].differs && (only_set_in == NULL || config_has_setting(only_set_in, settings[i].name))) {
-            return settings[i].name;
-        }
-    }
-    return NULL;
-}
-
-static void check_keyspaces(const struct config *config, const struct keyspace_table *used,
-                            struct health_report *report) {
-    const struct keyspace_table *configured = &config->keyspaces;
-    const char *setting = keyspace_difference(&configured->keyspaces[0], &used->keyspaces[0], config);
-    if (setting != NULL) {
-        add_named(report, FINDING_KEYSPACE_IGNORED, setting, VIEW(""));
-        return;
-    }
-    for (size_t i = 1; i < configured->count; i++) {
-        struct view prefix = keyspace_prefix(&configured->keyspaces[i]);
-        const struct keyspace *match = keyspace_of_name(used, prefix);
-        if (match->prefix_bytes != prefix.size || keyspace_difference(&configured->keyspaces[i], match, NULL) != NULL) {
-            add_named(report, FINDING_KEYSPACE_IGNORED, "keyspace ", prefix);
-            return;
-        }
-    }
-    /* Until a command changes the table, the other members refuse a node that restarts with a different one. */
-    if (used->version == 0 && !digest_equal(keyspace_table_digest(configured), keyspace_table_digest(used))) {
-        add_named(report, FINDING_KEYSPACE_IGNORED, "a removed quorum or keyspace setting", VIEW(""));
-    }
-}
-
-/* ---- users ---- */
-
-/* Hashes can be compared as text, because their salt depends only on the user's name and the cluster's id. */
-static bool has_passwords_of(struct view used, struct view configured) {
-    while (configured.size > 0) {
-        const struct view rule = view_take_until(&configured, ' ');
-        if (view_starts_with(rule, VIEW("#")) && memmem(used.data, used.size, rule.data, rule.size) == NULL) {
-            return false;
-        }
-    }
-    return true;
-}
-
-static struct view rules_of(struct view table, struct view name) {
-    struct user_line line;
-    return users_find(table, name, &line) ? line.rules : VIEW("");
-}
-
-static void check_users(const struct config *config, struct view configured, struct view used,
+static bool check_lines(struct view lines, enum line_kind kind, const struct cluster_settings *cluster,
                         struct health_report *report) {
-    if (buffer_size(&config->password) > 0 &&
-        !has_passwords_of(rules_of(used, VIEW("default")), rules_of(configured, VIEW("default")))) {
-        add_named(report, FINDING_USER_IGNORED, "requirepass", VIEW(""));
-        return;
+    struct line line;
+    if (!lines_find_contradiction(lines, kind, cluster, &line)) {
+        return true;
     }
-    struct reader lines = reader_of(buffer_view(&config->users));
-    while (reader_left(&lines) > 0) {
-        struct view name = read_sized(&lines);
-        (void)read_sized(&lines);
-        if (!view_equal(rules_of(used, name), rules_of(configured, name))) {
-            add_named(report, FINDING_USER_IGNORED, "user ", name);
-            return;
-        }
-    }
+    struct buffer name = {0};
+    lines_append_name(&line, &name);
+    add_named(report, kind == LINE_KEYSPACE ? FINDING_KEYSPACE_IGNORED : FINDING_USER_IGNORED, buffer_view(&name));
+    buffer_release(&name);
+    return false;
 }
 
-void ignored_settings_check(const struct config *config, struct view users, const struct cluster_settings *cluster,
-                            struct health_report *report) {
+void ignored_settings_check(const struct config *config, struct view lines, const struct cluster_settings *cluster,
+                            bool has_inherited_keyspaces, struct health_report *report) {
     check_members(config, cluster, report);
-    check_keyspaces(config, cluster->keyspaces, report);
-    check_users(config, users, cluster->users, report);
+    /* Until a command changes the table, the other members refuse a node that restarts with a different one. */
+    if (check_lines(lines, LINE_KEYSPACE, cluster, report) && cluster->keyspaces->version == 0 &&
+        !has_inherited_keyspaces &&
+        !digest_equal(keyspace_table_digest(&config->keyspaces), keyspace_table_digest(cluster->keyspaces))) {
+        add_named(report, FINDING_KEYSPACE_IGNORED, VIEW("a removed quorum or keyspace setting"));
+    }
+    if (check_lines(lines, LINE_PASSWORD, cluster, report)) {
+        (void)check_lines(lines, LINE_USER, cluster, report);
+    }
 }

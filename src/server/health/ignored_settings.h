@@ -8,8 +8,8 @@
 #include "server/config.h"
 #include "wire/health_report.h"
 
-/* `users` is the table that config_users() makes of `config`. Reports the first case of each kind. */
-void ignored_settings_check(const struct config *config, struct view users, const struct cluster_settings *cluster,
-                            struct health_report *report);
+/* `lines` are those of `config` (server/cluster_settings/lines.h). Reports the first case of each kind. */
+void ignored_settings_check(const struct config *config, struct view lines, const struct cluster_settings *cluster,
+                            bool has_inherited_keyspaces, struct health_report *report);
 
 #endif

@@ -58,12 +58,12 @@ struct self_check {
 
 _Static_assert(FINDING_KIND_COUNT <= 64, "logged_kinds has a bit for each kind");
 
-struct self_check *self_check_new(struct node *node, struct view users) {
+struct self_check *self_check_new(struct node *node, const struct start_settings *start) {
     struct self_check *check = heap_take_zeroed(sizeof(*check));
     check->node = node;
     check->stop_obstacle = AILMENT_UNREACHABLE;
-    check->config = config_watch_new(node->config, users, node->started_at);
-    check->users_hash = hash64(users, 0) | 1;
+    check->config = config_watch_new(node->config, start, node->started_at);
+    check->users_hash = hash64(start->users, 0) | 1;
     pthread_mutex_init(&check->mutex, NULL);
     self_check_poll(check);
     return check;

@@ -8,9 +8,10 @@
 struct loop;
 struct node;
 struct self_check;
+struct start_settings;
 
-/* Borrows the node, and the table of its configured `users`. The node's store must be open. */
-struct self_check *self_check_new(struct node *node, struct view users);
+/* Borrows the node and `start`. The node's store must be open. */
+struct self_check *self_check_new(struct node *node, const struct start_settings *start);
 void self_check_free(struct self_check *check); /* accepts NULL */
 
 /* The checks that may wait for a disk. Call several times a second, from the main thread. */

@@ -274,7 +274,7 @@ def test_init():
 
     with Desk() as desk:
         desk.run("init", "--folder", "off")
-        assert list(lines("off")) == ["dynamodb-secret", "dynamodb-tables-grow"]
+        assert list(lines("off")) == ["dynamodb-secret"]
         assert "http://127.0.0.1:9001\n" in desk.run("init", "127.0.0.1:7001", "127.0.0.1:7002", "--folder", "on",
                                                      "--dynamodb-port", "9001")
         assert lines("on", "node2") == {**lines("on", "node1"), "dynamodb-port": "9002"}

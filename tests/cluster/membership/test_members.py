@@ -104,7 +104,7 @@ def test_who_may_not_join_is_told_why():
             node.rewrite_config((f"{line} {value}", f"{line} {'7' * 32}"), ("partitions 16\n", ""))
         for node, why in ((other_secret, "different cluster-secret"), (other_cluster, "cluster-id differs"),
                           (other_shape, "the cluster was created with 16"),
-                          (other_keyspaces, "keyspaces in this configuration differ")):
+                          (other_keyspaces, "keyspaces in this configuration differ from the cluster's (conflict)")):
             node.start()
             assert node.process.wait(WAIT_SECONDS) == 3, node.log_text()
             assert why in node.log_text(), node.log_text()

@@ -123,7 +123,8 @@ def test_default_quorums_follow_and_others_stay():
         stage(first, "replicas", "5")
         assert sorted(each["prefix"] for each in plan(first)["keyspaces-without-overlap"]) == ["fast:", "two:"]
         version = commit(first)
-        wait_until(lambda: told(last)["version"] > version, "the new replicas serve reads")
+        wait_until(lambda: (status := told(last))["version"] > version and
+                   status["phase"] not in ("gathering", "joint"), "the new replicas serve reads")
         raised = {"": (3, 3, 0, 0), "two:": (2, 2, 0, 0), "fast:": (3, 1, 0, 0), "strict:": (3, 3, 3, 1)}
         assert all(quorums(node) == raised for node in cluster.nodes), quorums(last)
         wait_settled(first, version)

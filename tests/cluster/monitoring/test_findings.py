@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import os
 import re
 import signal
 import subprocess
@@ -114,9 +115,9 @@ def test_the_lines_of_other_members_are_checked_too():
     with Cluster(3, settings={"partitions": 16}) as cluster:
         edited, other, _ = cluster.nodes
         edited.rewrite_config(("zone-1 1", "zone-1 5"))
-        assert_all_agree(edited, {problem("weight-ignored", edited, other)})
+        assert_all_agree(edited, {problem("weight-ignored", edited, other), problem("config-invalid", edited)})
         edited.rewrite_config((f"member {other.id}", f"member {'7' * 32}"))
-        assert_all_agree(edited, {problem("member-ignored", edited)})
+        assert_all_agree(edited, {problem("member-ignored", edited), problem("config-invalid", edited)})
 
 
 def test_warnings_about_settings_and_room_do_not_block_a_restart():
@@ -127,6 +128,7 @@ def test_warnings_about_settings_and_room_do_not_block_a_restart():
         assert_all_agree(asked, set())
         edited.rewrite_config(("zone-1 1", "elsewhere 5"))
         assert edited.stop() == 0
+        os.remove(f"{edited.folder}/recorded-lines")
         edited.start()
         cluster.wait_ready()
         edited.rewrite_config(("shards 1\n", "shards 2\nwrite-quorum 3\nrequirepass new\n"))
