@@ -44,18 +44,18 @@ uint32_t ring_region_configured_replicas(const struct ring *ring, struct region 
     return has_only_other ? placed->other.replica_count : placed->read.replica_count;
 }
 
-static void raise_maximum(struct replica_maximum *most, const struct preferences *placement) {
-    if (placement->length > 0) {
-        most->configured = (uint32_t)max_u64(most->configured, placement->configured);
-        most->placed = (uint32_t)max_u64(most->placed, placement->owners);
+static void raise_maximum(struct replica_maximum *most, const struct placement *placement) {
+    if (placement->member_count > 0) {
+        most->configured = (uint32_t)max_u64(most->configured, placement->replica_count);
+        most->placed = (uint32_t)max_u64(most->placed, min_u64(placement->replica_count, placement->member_count));
     }
 }
 
 struct replica_maximum ring_replica_maximum(const struct ring *ring) {
     struct replica_maximum most = {1, 1};
     for (uint8_t region = 0; region < ring->fold.region_count; region++) {
-        raise_maximum(&most, &ring->regions[region].read);
-        raise_maximum(&most, &ring->regions[region].other);
+        raise_maximum(&most, &ring->fold.regions[region].read);
+        raise_maximum(&most, &ring->fold.regions[region].other);
     }
     return most;
 }
