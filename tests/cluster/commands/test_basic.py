@@ -61,7 +61,7 @@ def test_addresses_may_be_names():
 
 
 def test_redis_cli_follows_the_cluster():
-    with Cluster(3) as cluster:
+    with Cluster(3, settings={"redis-mode": "cluster"}) as cluster:
         port = str(cluster.nodes[0].port)
         assert run("redis-cli", "-c", "-p", port, "SET", "greeting", "hello").stdout == "OK\n"
         for node in cluster.nodes:

@@ -142,7 +142,7 @@ def test_listeners_of_all_nodes_are_told():
 
 def test_cluster_clients_count_nothing_twice():
     """They are given the ordinary port, and go where each node tells of its own share."""
-    with OneAddress(4) as cluster:
+    with OneAddress(4, **{"redis-mode": "cluster"}) as cluster:
         keys = [f"key:{number}" for number in range(1000)]
         fill(cluster.nodes[0], keys)
         wait_informed(cluster)

@@ -16,7 +16,8 @@ OFFSET = 8  # within the ports that the harness keeps for one cluster
 
 class MovedCluster(Cluster):
     def __init__(self, nodes):
-        super().__init__(nodes, settings={"moved-port-offset": OFFSET, "answers-for": "node"}, room=OFFSET)
+        settings = {"moved-port-offset": OFFSET, "answers-for": "node", "redis-mode": "cluster"}
+        super().__init__(nodes, settings=settings, room=OFFSET)
 
 
 def moved_port(node):

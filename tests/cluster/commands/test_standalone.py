@@ -10,10 +10,9 @@ OFFSET = 4
 
 
 def start_cluster():
-    """The last node has the configuration of an earlier release."""
-    standalone = {"redis-mode": "standalone"}
+    """The last node has the mode that a cluster of an earlier release keeps."""
     settings = {"storage": "memory", "shards": 2, "moved-port-offset": OFFSET}
-    return Cluster(3, settings=settings, node_settings={0: standalone, 1: standalone}, room=OFFSET)
+    return Cluster(3, settings=settings, node_settings={2: {"redis-mode": "cluster"}}, room=OFFSET)
 
 
 def ports_and_modes(cluster):

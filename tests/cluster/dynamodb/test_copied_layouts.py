@@ -9,6 +9,7 @@ from dynamodb.test_live_tables import TARGET, Import
 from harness import Cluster, run_tests, wait_until
 from support.awkward_dynamodb import AwkwardDynamoDB
 
+FIXED = {**ALONE, "dynamodb-tables-grow": "no"}
 GROWING = {**TARGET, "dynamodb-tables-grow": "yes"}
 LAYOUTS = {"plain": "64", "untagged": "3", "mistagged": "3", "growing": "auto", "stopped": "1"}
 
@@ -42,7 +43,7 @@ def back_up(node, name):
 
 
 def test_a_restore_from_files():
-    with Folder() as folder, Cluster(1, settings=ALONE) as old, Cluster(1, settings=GROWING) as new:
+    with Folder() as folder, Cluster(1, settings=FIXED) as old, Cluster(1, settings=GROWING) as new:
         create_tables(old.nodes[0])
         on_demand = "plain." + back_up(old.nodes[0], "plain").rpartition("/")[2]
         path = collect(old, folder)["path"]
@@ -58,7 +59,7 @@ def test_a_restore_from_files():
 
 
 def test_restores_through_the_api():
-    with Cluster(1, settings={**ALONE, "dynamodb-tables-grow": "no"}) as cluster:
+    with Cluster(1, settings=FIXED) as cluster:
         node = cluster.nodes[0]
         create_tables(node)
         node.stop()
@@ -83,7 +84,7 @@ def check_imports(source, layouts):
 
 
 def test_an_import_from_another_cluster():
-    with Cluster(1, settings=ALONE, dynamodb=True) as old:
+    with Cluster(1, settings=FIXED, dynamodb=True) as old:
         create_tables(old.nodes[0])
         check_imports(old.nodes[0], LAYOUTS)
 

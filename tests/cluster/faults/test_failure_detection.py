@@ -20,7 +20,7 @@ def all_say(observers, subject, state):
 
 
 def test_a_killed_node_is_dead_and_comes_back():
-    with Cluster(3, settings={"shards": 2}) as cluster:
+    with Cluster(3, settings={"shards": 2, "redis-mode": "cluster"}) as cluster:
         first, second, third = cluster.nodes
         wait_until(lambda: verdicts(first)[third.port][1] > 0, "the incarnation is known")
         incarnation = verdicts(first)[third.port][1]

@@ -2,7 +2,7 @@
 
 import sys
 
-from harness import DEV_MOVED_PORT_OFFSET, PEER_PORT_OFFSET, Cluster, run_tests, wait_until
+from harness import DEV_MOVED_PORT_OFFSET, PEER_PORT_OFFSET, Cluster, Resp, run_tests, wait_until
 
 
 def listed_address(node, ports_back=0):
@@ -10,7 +10,7 @@ def listed_address(node, ports_back=0):
 
 
 def nodes_text(node):
-    with node.connect() as connection:
+    with Resp(node.port + DEV_MOVED_PORT_OFFSET, host=node.host) as connection:
         return connection.command("CLUSTER", "NODES").decode()
 
 

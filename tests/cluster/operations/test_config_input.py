@@ -17,8 +17,9 @@ def saved_as(node, change, encoding):
 
 
 def capitals(text):
-    """Names, choices and digits in capitals; the folder as it is."""
-    return "\n".join(line if line.startswith("data") else line.upper() for line in text.splitlines())
+    """Names, choices and digits in capitals; the folder and the zone as they are."""
+    return "\n".join(line if line.startswith("data") else line.upper().replace("ZONE", "zone")
+                     for line in text.splitlines())
 
 
 def quotes(text):

@@ -9,6 +9,7 @@ from harness import encode, replies, run_tests_on, wait_until
 from support.regions import RegionCluster, ask
 
 SETTINGS = {
+    "redis-mode": "cluster",
     "shards": 2,
     "keyspace all:": "write-scope all-regions",
     "keyspace home:": "home-region east",
