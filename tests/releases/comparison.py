@@ -9,7 +9,8 @@ from typing import Any, Callable, NamedTuple
 from harness import BINARY, PATIENT, Cluster
 
 RELEASES = ("0.6.0",)
-SETTINGS = {"storage": "memory", "partitions": 16, "shards": 1, "answers-for": "cluster", "moved-port-offset": 4}
+SETTINGS = {"storage": "memory", "partitions": 16, "shards": 1, "answers-for": "cluster", "moved-port-offset": 4,
+            "redis-mode": "standalone"}
 FIRST_SEED = int(os.environ.get("GRAMME_TEST_SEED", 1))
 SHOWN_MAX = 20
 
