@@ -292,7 +292,7 @@ static const struct description security[] = {
              "user, [change it by command](../operations/install.md#change-a-setting) too."},
     {"user", .syntax = "user NAME [RULE ...]",
      .text = "Defines a user with Redis ACL rules, for example `user shop on >secret "
-             "~cart:* +@read +@write`. Repeat the line for more users, and use the same lines on all nodes. Once a "
+             "~cart:* +@all -@dangerous`. Repeat the line for more users, and use the same lines on all nodes. Once a "
              "command has changed any user, [change them by command](../operations/install.md#change-a-setting) too."},
     {"tls-cert-file", .text = "The node's certificate in PEM format, followed by any intermediate certificates. "
                               "Without it the node does not use TLS."},
