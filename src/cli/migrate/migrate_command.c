@@ -16,7 +16,9 @@ static int migrate(const struct command *command, const char *const *paths, size
     data_folders_close(&folders);
     restore_report_print(&report, command);
     const char *next =
-        folders.missing_count > 0 ? "empty the folders of the missing members, and start the nodes" : "start the nodes";
+        folders.missing_count > 0
+            ? "empty the folders of the missing members, create the file new-node in each, and start the nodes"
+            : "start the nodes";
     if (job_ok(&job) && keys == 0) {
         job_print(&job, "nothing is left to migrate; %s", next);
     } else if (job_ok(&job)) {

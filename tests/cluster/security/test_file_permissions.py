@@ -1,5 +1,5 @@
-"""Only its owner can read a node's data. A node warns of passwords and keys that other users of its machine can read, and
-names the command that fixes it."""
+"""Only its owner can read a node's data. A node warns of passwords and keys that other users of its machine can read,
+and names the command that fixes it."""
 
 import os
 import pathlib
@@ -24,7 +24,8 @@ def warnings(cluster):
     node.start()
     wait_until(lambda: "event=started" in node.log_text(), "it has looked")
     assert node.stop() == 0
-    lines = re.findall(r'level=warning event=secret-readable file="(.*?)" mode=(\d+) why=".*" do="(.*)"', node.log_text())
+    pattern = r'level=warning event=secret-readable file="(.*?)" mode=(\d+) why=".*" do="(.*)"'
+    lines = re.findall(pattern, node.log_text())
     return {file: (mode, command) for file, mode, command in lines}
 
 

@@ -1,4 +1,4 @@
-"""Without an `empty-folder` line, a new node starts, and a node that is known to have had data does not start without it."""
+"""Without an `empty-folder` line, a new node starts, and a node that is known to have had data stops."""
 
 import os
 import pathlib
@@ -88,11 +88,12 @@ def test_a_node_without_a_configuration_file():
         (node,) = cluster.nodes
         lines = [line.split(" ", 1) for line in pathlib.Path(node.config).read_text().splitlines()]
         variables = {"GRAMME_" + name.upper().replace("-", "_"): value for name, value in lines}
+        variables.update(HOME=cluster.folder, XDG_STATE_HOME="")
 
         def start():
             with open(node.log, "ab") as log:
                 node.process = subprocess.Popen([BINARY, "server"], stderr=log, preexec_fn=die_with_parent,
-                                                env={**os.environ, **variables, "HOME": cluster.folder, "XDG_STATE_HOME": ""})
+                                                env={**os.environ, **variables})
 
         start()
         cluster.wait_ready()

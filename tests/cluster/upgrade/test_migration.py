@@ -147,7 +147,7 @@ def test_the_folders_must_be_those_of_all_members():
 
         assert "empty the folders of the missing members" in gramme("migrate", *present, "--accept-missing")
         assert_does_not_start(cluster.nodes[3])
-        shutil.rmtree(absent)
+        next(node for node in cluster.nodes if node.folder == absent).replace_disk()
         cluster.start()
         cluster.wait_in_sync()
         cluster.kill(cluster.nodes[0])
