@@ -140,7 +140,7 @@ static void check_refused(struct guest_session *session) {
     }
 }
 
-/* A node with an empty disk uses its configuration until it reaches a member (docs/operations/security.md). */
+/* A node that has just started cannot be told of a change before it reaches a member. */
 static bool is_still_connecting(const struct guests *guests, const struct node *node) {
     if (!node->is_up || guests->world->now.ns >= node->started.ns + NS_PER_S) {
         return false;
@@ -266,7 +266,8 @@ static bool connect(struct guest_session *session) {
         node_session_close(&session->session);
     }
     ended(&session->session);
-    session->session = (struct sim_session){.received = received, .ended = ended, .client = session};
+    session->session = (struct sim_session){
+        .received = received, .ended = ended, .client = session, .logs_in = session != &guests->administrator};
     return !node->is_paused && node_session_open(node, (uint32_t)rng_below(&guests->rng, 4), &session->session);
 }
 

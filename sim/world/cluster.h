@@ -30,6 +30,7 @@ struct sim_session {
     struct instant hangs_up_at;
     bool has_blocked; /* since the client last sent something */
     bool is_stalled;  /* the client does not read its replies */
+    bool logs_in;     /* otherwise it is the operator of a node that does not know the users yet */
     bool is_dirty;
     struct list_node dirty;
     struct list_node all; /* of its shard */

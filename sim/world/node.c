@@ -427,6 +427,9 @@ bool node_session_open(struct node *node, uint32_t shard, struct sim_session *se
     }
     const struct client_ends ends = {"simulated", "simulated", -1};
     session->session = assembly_open(&at->assembly, session, &ends, turn_step(at));
+    if (!session->logs_in && core_users_standing(at->shard) != USERS_KNOWN) {
+        front_enter_as_operator(at->assembly.redis.front, session->session);
+    }
     return true;
 }
 

@@ -35,6 +35,7 @@ static const char *const kind_texts[] = {
     [TRACE_KEYSPACES] = "goes by later keyspaces",
     [TRACE_USERS] = "goes by later users",
     [TRACE_AUTO_JOINED] = "has admitted a node by itself",
+    [TRACE_USERS_UNKNOWN] = "has no users, and waits for",
     [TRACE_USERS_UNCONFIRMED] = "lets clients in though later users may exist",
     [TRACE_FLUSHED] = "flushes",
     [TRACE_FOLDED] = "folds counters",

@@ -25,6 +25,7 @@
 #include "wire/script_message.h"
 #include "wire/table_id.h"
 #include "wire/tracking_message.h"
+#include "wire/users_standing.h"
 
 struct execution;
 struct memory_budget;
@@ -265,6 +266,8 @@ void core_send_note(struct shard *shard, uint32_t to_shard, struct view note);
 typedef bool table_editor(struct view table, struct view change, struct buffer *ret_table, struct buffer *ret_problem);
 /* The core replicates every table, but can itself edit only that of the users. */
 void core_set_table_editor(struct shard *shard, enum table_id id, table_editor *edit);
+/* While the users are not known, a front end admits only the operator. `on_table` is called when this changes. */
+enum users_standing core_users_standing(const struct shard *shard);
 /* The latest version that this shard has, or has heard of. */
 uint64_t core_latest_table_version(const struct shard *shard, enum table_id id);
 

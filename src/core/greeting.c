@@ -54,6 +54,7 @@ static void link_send_state(struct shard *shard, struct link *link, const struct
         .is_agreeing = council_is_agreeing(shard),
         .keyspaces_version = shard->options.keyspaces->version,
         .remembered = peer != NULL ? shard->witness->of[peer->member.value] : (struct witnessed){0},
+        .knows_users = users_are_known(shard),
         .release = release_of_this_build(),
         .cluster_version = shard->cluster_version->current,
     };

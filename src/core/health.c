@@ -69,7 +69,7 @@ struct shard_health shard_health(const struct shard *shard) {
         .requests = shard_requests_under_way(shard),
         .shipped_until = shipped_until(shard),
         .readiness = shard->readiness->state,
-        .is_isolated = 2 * local.reachable <= local.awaited && lacks_most_quorums(shard),
+        .is_isolated = !users_are_known(shard) || (2 * local.reachable <= local.awaited && lacks_most_quorums(shard)),
     };
 }
 

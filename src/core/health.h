@@ -21,7 +21,7 @@ struct shard_health {
     uint32_t requests;            /* under way */
     struct instant shipped_until; /* the other serving regions have this shard's earlier writes; 0: unknown */
     enum readiness_state readiness;
-    bool is_isolated; /* it reaches no majority of its region, and has no quorum for most partitions */
+    bool is_isolated; /* it lacks the users, or both a majority of its region and most partitions' quorums */
 };
 
 struct shard_health shard_health(const struct shard *shard);

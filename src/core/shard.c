@@ -584,5 +584,5 @@ bool shard_is_ready(const struct shard *shard) {
      */
     uint64_t bound = shard->clock.bound.value;
     bool has_bound = bound > hybrid_time_of_wall(shard_wall(shard)).value && bound > shard->clock.last.value + 1;
-    return has_bound && (lanes_reach_all(shard) || shard_can_serve_its_region(shard));
+    return has_bound && users_are_known(shard) && (lanes_reach_all(shard) || shard_can_serve_its_region(shard));
 }

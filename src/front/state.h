@@ -295,6 +295,7 @@ struct session {
     uint64_t seek_number;    /* of the unused challenge of GRAMME.MEMBERS SEEK; 0: none */
     struct digest password;  /* by which it came; zero: none was needed */
     bool is_restricted;      /* whether its user may run a command has to be looked at */
+    bool has_unchecked_name; /* front_enter() was called before the users were known */
     bool is_operators;       /* front_enter_as_operator() */
     bool changes_users;      /* it waits for a change of the table of users, which may end it: behind the reply */
     bool has_invalidations;  /* that wait for its replies (tracking/invalidations.h) */
@@ -387,6 +388,7 @@ struct front {
     struct reservations reservations;
     struct buffer users; /* the table of users (users/table.h), ... */
     uint64_t users_version;
+    enum users_standing users_standing;
     struct view shared_settings; /* shared_settings.h */
     struct function_index functions;
     struct instant loads_paid_at; /* when the time that FUNCTION LOAD has taken stops counting */

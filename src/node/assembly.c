@@ -35,9 +35,11 @@ static void observe_call(void *self, const struct call_report *report) {
 }
 
 static void on_table(void *self, enum table_id id, uint64_t version, struct view contents) {
+    struct assembly *assembly = self;
     (void)version;
     if (id == TABLE_USERS) {
-        transport_set_users(self, contents);
+        transport_set_users(&assembly->transport, contents);
+        assembly->transport.authenticator.lacks_users = core_users_standing(assembly->core) != USERS_KNOWN;
     }
 }
 
@@ -59,7 +61,7 @@ static void start_dynamodb(struct assembly *assembly, const struct dynamodb_opti
     transport_init(&assembly->transport, &transport);
     assembly->redis.front->other_clients = (struct client_source){&assembly->transport, http_sessions_visit};
     if (options->serves) {
-        core_add_listener(assembly->core, &(struct core_listener){.self = &assembly->transport, .on_table = on_table});
+        core_add_listener(assembly->core, &(struct core_listener){.self = assembly, .on_table = on_table});
     }
 }
 

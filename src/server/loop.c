@@ -223,7 +223,7 @@ static void log_impairment(const struct loop *loop, const struct trace_record *r
 }
 
 /* What the members know together. */
-static void log_shared(const struct loop *loop, enum trace_kind kind) {
+static void log_shared(const struct loop *loop, enum trace_kind kind, const char *address) {
     switch (kind) {
     case TRACE_MEMBERSHIP:
         log_event(CONFIG_LOG_INFO, "membership", "shard=%u version=%llu", loop->index,
@@ -242,6 +242,12 @@ static void log_shared(const struct loop *loop, enum trace_kind kind) {
                   "version=%llu why=\"this node cannot reach a majority of the members to check for changes to users; "
                   "passwords that were revoked while it was down still work here\"",
                   (unsigned long long)shard_users_version(loop->shard));
+        break;
+    case TRACE_USERS_UNKNOWN:
+        log_event(CONFIG_LOG_WARNING, "users-unknown",
+                  "peer=%s why=\"this node " USERS_UNKNOWN_PROBLEM "; clients get LOADING\" do=\"start this peer and "
+                  "any other member that is down; if they are lost for good, remove them through unix-socket\"",
+                  address);
         break;
     case TRACE_FLUSHED:
         log_repeated(CONFIG_LOG_WARNING, "flushed", (struct log_subject){.kind = "flushed"},
@@ -306,7 +312,7 @@ static void driver_trace(void *self, const struct trace_record *record) {
         log_verdict(record->kind, address, text);
         break;
     default:
-        log_shared(loop, record->kind);
+        log_shared(loop, record->kind, address);
         break;
     }
 }

@@ -54,6 +54,7 @@ void message_encode_state(struct buffer *buffer, const struct message_hello *mes
     write_u64(buffer, message->tables[TABLE_SETTINGS]);
     write_u64(buffer, message->tables[TABLE_FUNCTIONS]);
     write_u16(buffer, message->cluster_version);
+    write_u8(buffer, message->knows_users ? 1 : 0);
     frame_end(buffer, frame);
 }
 
@@ -75,6 +76,7 @@ static void read_state(struct reader *reader, struct message_hello *message) {
     message->tables[TABLE_SETTINGS] = read_u64(reader);
     message->tables[TABLE_FUNCTIONS] = read_u64(reader);
     message->cluster_version = read_u16(reader);
+    message->knows_users = read_u8(reader) != 0;
 }
 
 bool message_decode_state(struct view body, struct message_hello *message) {

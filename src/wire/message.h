@@ -90,6 +90,7 @@ struct message_hello {
     struct floors flushed;      /* as the sender keeps them (members/flush.h) */
     struct witnessed remembered;  /* of the receiver's store (members/witness.h); store 0: nothing */
     uint64_t tables[TABLE_COUNT]; /* the sender's versions; a later table of users follows */
+    bool knows_users;             /* members/users.h */
     struct release release;       /* that the sender runs */
     uint16_t cluster_version;     /* members/cluster_version.h */
 };

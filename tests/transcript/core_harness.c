@@ -366,6 +366,7 @@ static void make_shard(struct rig *rig) {
         .configured_addresses = rig->options.configured_addresses,
         .self = {(uint16_t)rig->options.self},
         .member_capacity = 16,
+        .had_earlier_store = rig->options.had_earlier_store,
         .log_is_kept = !rig->options.log_is_new,
         .promise = rig->options.promise,
         .shard_count = rig->options.shard_count,

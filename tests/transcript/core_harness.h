@@ -69,16 +69,17 @@ struct rig_options {
     uint32_t regions; /* "east", "west" and "south" have equal shares of the members, in this order */
     struct region_options region_options;
     bool was_unclean;
-    bool is_refilling;     /* its store is new */
-    struct view data_loss; /* the report that its store has */
-    bool stays_alone;      /* no peer is there yet: every dial stays without an answer */
-    bool log_is_new;       /* the store has no membership log yet */
-    struct view promise;   /* that it has */
-    bool holds_clock;      /* the disk doesn't answer for the clock's bound */
-    bool fence_unknown;    /* its store remembers none */
-    uint32_t max_requests; /* 4096 */
-    struct budget budget;  /* shard_options */
-    uint32_t slow_ms;      /* 0: nothing is slow */
+    bool is_refilling;      /* its store is new */
+    struct view data_loss;  /* the report that its store has */
+    bool stays_alone;       /* no peer is there yet: every dial stays without an answer */
+    bool had_earlier_store; /* as the marker beside the configuration says */
+    bool log_is_new;        /* the store has no membership log yet */
+    struct view promise;    /* that it has */
+    bool holds_clock;       /* the disk doesn't answer for the clock's bound */
+    bool fence_unknown;     /* its store remembers none */
+    uint32_t max_requests;  /* 4096 */
+    struct budget budget;   /* shard_options */
+    uint32_t slow_ms;       /* 0: nothing is slow */
     struct hybrid_time clock_floor;
     uint32_t exchange_period_ms;    /* never; and the first round is not written down */
     struct buffer *summary_entries; /* the shard starts from these, and appends its own */

@@ -2,6 +2,7 @@
 
 #include "cli/information.h"
 #include "wire/troubles.h"
+#include "wire/users_standing.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -35,6 +36,10 @@ struct trouble_sentence trouble_of_error(struct view error) {
     struct trouble_sentence sentence;
     if (view_starts_with(error, VIEW("ERR max number of clients reached"))) {
         return trouble_sentence("clients-full");
+    }
+    if (view_starts_with(error, VIEW("LOADING this node " USERS_UNKNOWN_PROBLEM))) {
+        (void)snprintf(sentence.text, sizeof(sentence.text), USERS_UNKNOWN_PROBLEM);
+        return sentence;
     }
     if (view_starts_with(error, VIEW("LOADING"))) {
         (void)snprintf(sentence.text, sizeof(sentence.text), "is still loading its data: wait until it has finished");

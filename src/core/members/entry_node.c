@@ -23,7 +23,7 @@ static enum fitness own_fitness(const struct shard *shard) {
     const struct keyspace *keyspace = &shard->options.keyspaces->keyspaces[0];
     const struct region_members local = region_members_of(shard, ring_home(shard->ring));
     if (shard->is_leaving || shard->is_rolled_back || !ring_is_awaited(shard->ring, shard->self) ||
-        !users_let_in(shard)) {
+        !users_let_in(shard) || !users_are_known(shard)) {
         return FITNESS_NONE;
     }
     if (local.reachable < keyspace->write_quorum && local.reachable < local.awaited) {

@@ -16,7 +16,8 @@ void roster_init(struct shard *shard) {
         (void)membership_merge(&roster->log, shard->options.log);
         shard->options.log = NULL; /* lent for the start alone */
     }
-    roster->has_heard = !council_has_forgotten(&shard->options);
+    roster->was_forgotten = council_has_forgotten(&shard->options);
+    roster->has_heard = !roster->was_forgotten;
     roster->durable = shard->options.log_is_kept ? roster_version(shard) : 0;
     for (uint32_t index = 0; index < LIMIT_SHARDS; index++) {
         roster->mailed[index] = roster_version(shard);

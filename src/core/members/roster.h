@@ -27,6 +27,7 @@ struct roster {
     uint64_t wanted;  /* first shard: on its way to the disk; 0: none */
     uint64_t cleaned; /* first shard: this node was clean at that version, and its store knows */
     uint64_t cleaned_wanted;
+    bool was_forgotten; /* council_has_forgotten() at the start */
     bool has_heard;     /* what version the others are at: see roster_has_heard() */
     uint64_t addresses; /* first shard: so many changes of addresses its store knows (links/addresses.h) */
     uint64_t addresses_wanted;

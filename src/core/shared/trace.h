@@ -39,6 +39,7 @@ enum trace_kind {
     TRACE_KEYSPACES,         /* a shard goes by a later table of keyspaces */
     TRACE_USERS,             /* a shard goes by a later table of users */
     TRACE_USERS_UNCONFIRMED, /* clients come in though too few members were heard to know that no later one exists */
+    TRACE_USERS_UNKNOWN,     /* clients are still refused; peer: an unreachable member */
     TRACE_FLUSHED,           /* a shard keeps the floor of a flush: dot.n: that time, of the database dot.actor */
     TRACE_ROLLED_BACK,       /* this node's store is older than peer remembers */
     TRACE_STORE_FAILED,      /* this shard's store accepts no more writes, so it stops coordinating them */

@@ -67,6 +67,9 @@ static void read_user(const struct authenticator *authenticator, struct identity
 }
 
 static enum rejection identify(struct authenticator *authenticator, struct identity *identity) {
+    if (authenticator->lacks_users) {
+        return REJECT_USERS_UNKNOWN;
+    }
     const struct cached_credential *cached = look_up(authenticator, &identity->signed_as);
     identity->has_key = buffer_size(&cached->user_name) > 0;
     memcpy(identity->signing_key, cached->signing_key, SHA256_BYTES);

@@ -23,6 +23,7 @@ struct authenticator {
     const struct cryptography *cryptography; /* NULL: the node has no secret, and cannot check signatures */
     struct secret secret;
     struct buffer users; /* users/table.h */
+    bool lacks_users;    /* the table may be out of date, so nobody is admitted */
     uint64_t users_changes;
     struct cached_credential cache[CACHED_CREDENTIALS];
 };

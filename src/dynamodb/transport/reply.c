@@ -36,6 +36,8 @@ static const struct {
     [REJECT_NO_MEMORY] = {503, "com.amazon.coral.availability#ThrottlingException",
                           "Other requests and unread replies use too much of memory-limit; nothing was done. Retry "
                           "shortly."},
+    [REJECT_USERS_UNKNOWN] = {503, "com.amazon.coral.availability#ServiceUnavailableException",
+                              "This node " USERS_UNKNOWN_PROBLEM ". Retry, or use another node."},
     [REJECT_UNSIGNED] = {400, CORAL "MissingAuthenticationTokenException", "Request is missing Authentication Token"},
     [REJECT_INCOMPLETE_SIGNATURE] = {400, CORAL "IncompleteSignatureException",
                                      "The request signature does not conform to AWS standards."},

@@ -3,6 +3,7 @@
 #define GRAMME_DYNAMODB_TRANSPORT_REPLY_H
 
 #include "base/buffer.h"
+#include "wire/users_standing.h"
 
 enum rejection {
     REJECT_NOTHING,
@@ -19,6 +20,7 @@ enum rejection {
     REJECT_BAD_GZIP,
     REJECT_ENCODING,
     REJECT_NO_MEMORY,
+    REJECT_USERS_UNKNOWN,
     /* authentication, from here to the end */
     REJECT_UNSIGNED,
     REJECT_INCOMPLETE_SIGNATURE,

@@ -1,5 +1,7 @@
 #include "front/access/guard.h"
 
+#include "front/access/users.h"
+
 #include "front/access/rights.h"
 
 static bool is_nobody_known(const struct call *call) {
@@ -8,7 +10,8 @@ static bool is_nobody_known(const struct call *call) {
 }
 
 bool guard_refuses(struct call *call) {
-    if ((call->command->flags & COMMAND_NO_AUTH) != 0 || !is_nobody_known(call)) {
+    if ((call->command->flags & COMMAND_NO_AUTH) != 0 || session_awaits_users(call->session) ||
+        !is_nobody_known(call)) {
         return false;
     }
     call_error(call,

@@ -1,6 +1,7 @@
 #include "front/access/users.h"
 
 #include "front/access/denials.h"
+#include "front/commands/commands.h"
 #include "front/commands/functions.h"
 #include "front/scheduling/scheduling.h"
 #include "front/usage/sessions.h"
@@ -131,7 +132,7 @@ static void become(struct front *front, struct session *session, struct rights *
     session_leave_user(front, session);
     session->user = rights;
     session->password = password;
-    session->is_restricted = !rights->has_all;
+    session->is_restricted = !rights->has_all || session_awaits_users(session);
     session->rate.is_limited = has_rate_limit(front, session);
     session->parser.is_stranger = false;
     scheduling_join(front, session);
@@ -162,6 +163,10 @@ void front_enter_as_operator(struct front *front, struct session *session) {
 }
 
 bool front_enter(struct front *front, struct session *session, struct view user) {
+    if (session_awaits_users(session)) {
+        session->has_unchecked_name = session->has_unchecked_name || user.size > 0;
+        return false;
+    }
     session_become(front, session, user, (struct view){0});
     bool is_let_in = session->user->user.is_on;
     if (!is_let_in) {
@@ -236,7 +241,7 @@ static void look_at_session(struct front *front, struct session *session) {
         }
         return;
     }
-    session->is_restricted = !session->user->has_all;
+    session->is_restricted = !session->user->has_all || session_awaits_users(session);
     if (!session->user->user.is_on || !has_its_password(session) || !may_listen_on(session)) {
         session_kill(front, session, session->changes_users);
     }
@@ -258,6 +263,22 @@ void front_take_users(struct front *front, uint64_t version, struct view table) 
     }
     LIST_FOR_EACH (struct session, session, link, &front->sessions) {
         look_at_session(front, session);
+    }
+}
+
+/* A client whose certificate names a user cannot log in again on the same connection, so it has to reconnect. */
+void front_take_users_standing(struct front *front, enum users_standing standing) {
+    const bool were_unknown = front->users_standing != USERS_KNOWN;
+    front->users_standing = standing;
+    if (!were_unknown || standing != USERS_KNOWN) {
+        return;
+    }
+    LIST_FOR_EACH (struct session, session, link, &front->sessions) {
+        if (session->has_unchecked_name) {
+            session_kill(front, session, false);
+        } else if (session->user != NULL && !session->is_operators && !session->is_on_copies) {
+            session_begin_as_default(front, session);
+        }
     }
 }
 
@@ -324,9 +345,24 @@ static bool deletes_no_library(const struct call *call) {
            (call->command->run == run_function_flush || call->command->run == run_function_delete);
 }
 
+/* Scripts that start a new cluster node by node wait for each node's PING, and its operator needs to see who is
+ * missing. Neither needs a password where the configuration has none. */
+static bool may_run_without_users(const struct call *call) {
+    const struct session *session = call->session;
+    const bool is_probe = call_is_named(call, VIEW("ping")) || call_is_named(call, VIEW("info")) ||
+                          call->command->run == run_gramme_members;
+    return call_is_named(call, VIEW("quit")) || call->command->run == run_gramme_members_seek ||
+           (is_probe && call->front->users_standing == USERS_MAY_BE_NEW && session->user != NULL &&
+            !session->is_guarded);
+}
+
 bool call_is_allowed(struct call *call) {
     const struct session *session = call->session;
     struct view object = {0};
+    if (session_awaits_users(session) && !may_run_without_users(call)) {
+        refuse(call, &VIEW("LOADING this node " USERS_UNKNOWN_PROBLEM "; retry, or use another node"), 1);
+        return false;
+    }
     if (session->user == NULL) {
         if ((call->command->flags & COMMAND_NO_AUTH) != 0) {
             return true;

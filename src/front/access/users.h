@@ -34,6 +34,11 @@ static inline struct view session_user_name(const struct session *session) {
     return session->user == NULL ? VIEW("default") : buffer_view(&session->user->name);
 }
 
+/* A session that runs a script or a transaction acts for a client that another node has admitted. */
+static inline bool session_awaits_users(const struct session *session) {
+    return session->front->users_standing != USERS_KNOWN && !session->is_operators && !session->is_on_copies;
+}
+
 /* What its user may do, for whoever runs a script of his (wire/script_message.h). */
 struct view session_rights(const struct session *session, struct arena *arena);
 /* A session for scripts is of a user with those rights from now on; empty: he may do all. */

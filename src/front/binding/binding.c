@@ -79,6 +79,7 @@ static void on_table(void *self, enum table_id id, uint64_t version, struct view
     struct binding *binding = self;
     if (id == TABLE_USERS) {
         front_take_users(binding->front, version, contents);
+        front_take_users_standing(binding->front, core_users_standing(binding->core));
     } else if (id == TABLE_FUNCTIONS) {
         function_index_build(front_functions(binding->front), version, contents);
     } else if (id == TABLE_SETTINGS) {

@@ -82,6 +82,9 @@ static enum admission_outcome judge(const struct admission *admission, const str
     bool is_wrong = admission->has_login && replies[0].data[0] == '-';
     uint8_t of_slow_log = replies[admission->has_login ? 2 : 1].data[0];
     *ret_slow_detail = of_slow_log == '*' ? SLOW_ARGUMENTS : of_slow_log == ':' ? SLOW_NAMES : SLOW_HIDDEN;
+    if (view_starts_with(replies[0], VIEW("-LOADING"))) {
+        return ADMISSION_USERS_UNKNOWN;
+    }
     if (is_wrong || view_starts_with(of_info, VIEW("-NOAUTH"))) {
         return ADMISSION_NEEDS_LOGIN;
     }

@@ -43,7 +43,8 @@ enum admission_outcome {
     ADMISSION_GRANTED,
     ADMISSION_NEEDS_LOGIN,
     ADMISSION_REFUSED, /* whoever he is */
-    ADMISSION_FAILED,  /* the node is too busy, or stops */
+    ADMISSION_USERS_UNKNOWN,
+    ADMISSION_FAILED, /* the node is too busy, or stops */
 };
 
 /* `names`: what the visitor's certificate names, sized. While there are loops. */

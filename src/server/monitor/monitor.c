@@ -170,6 +170,9 @@ static void hear_admission(struct monitor *monitor, struct visitor *visitor) {
             "Access denied. The user must be allowed to run INFO, and other machines are refused until the user "
             "'default' has a password.\n");
         break;
+    case ADMISSION_USERS_UNKNOWN:
+        say(visitor, 503, "The node " USERS_UNKNOWN_PROBLEM ".\n");
+        break;
     case ADMISSION_FAILED:
         say(visitor, 503, "The node is busy or stopping. Try again shortly.\n");
         break;

@@ -137,12 +137,17 @@ def is_marked(node):
 def test_a_new_cluster_has_all_collections_before_every_member_has_connected():
     with Cluster(3, start=False) as cluster:
         first, second, _ = cluster.nodes
+        operator = first.environment["GRAMME_UNIX_SOCKET"] = f"{cluster.folder}/operator.sock"
         for node in (first, second, first):  # a restart must not change that
             if node.is_running():
                 node.stop()
             node.start()
             wait_until(functools.partial(has_counted_hints, node), "the node has started")
-        assert first.ask("RPUSH", "list", *[b"x" * 100000] * 20) == 20
+        first.wait_reachable(2)
+        # Other clients are admitted only when all members have met.
+        done = subprocess.run(["redis-cli", "-s", operator], input=b"RPUSH list" + (b" " + b"x" * 100000) * 20 + b"\n",
+                              capture_output=True, timeout=90, check=False)
+        assert done.stdout.strip() == b"20", done
 
 
 def test_a_folder_and_its_backups_have_the_newest_format_from_the_start():

@@ -7,6 +7,7 @@ import subprocess
 import sys
 
 from harness import ROOT, Cluster, die_with_parent, run_tests, wait_until
+from operations.test_listeners import ask
 
 
 def start_with(node, before=(), **streams):
@@ -96,11 +97,13 @@ def test_nothing_waits_for_a_silent_name_server():
         node.id = "0" * 31 + "1"  # the least, which dials all others
         for other in cluster.nodes[1:]:
             other.peer_host = f"member-{other.index}.silent"
-        cluster.write_config(node, {})
+        operator = os.path.join(cluster.folder, "operator.sock")
+        cluster.write_config(node, {"unix-socket": operator})
         node.start()
         wait_until(lambda: "event=started" in node.log_text(), "its store is open")
-        with node.connect() as connection:  # clients are let in a second later: by then it has looked for all
-            assert connection.command("GRAMME.BACKUP", os.path.join(cluster.folder, "backup"))
+        # Clients are let in a second later, and by then the node has looked for all members.
+        reply = ask(operator, "GRAMME.BACKUP", os.path.join(cluster.folder, "backup"))
+        assert reply and not reply.startswith("-"), reply
         assert node.stop() == 0
         assert "event=stopped clean=yes" in node.log_text()
 

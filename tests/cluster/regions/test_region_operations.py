@@ -13,6 +13,7 @@ from monitoring.test_findings import alerts_fire, problems_in, wait_for
 from monitoring.test_http_port import ask
 from monitoring.test_metrics import FAMILIES_OF_REGIONS, promtool
 from operations.test_emergency_procedures import KEYS, insist, missing, wait_healthy, write
+from storage.test_replaced_disks import get
 from support.members import Refused, address, commit, gramme_cluster, refusal, told, wait_for_newcomers, wait_settled
 from support.regions import RegionCluster
 
@@ -232,8 +233,11 @@ def test_nodes_without_disks_restart_in_turn_while_separated():
         for node in east:
             node.kill()
             node.start()
-            gramme_cluster("wait-healthy", "--local", address(node), seconds=90)
-        write(east[0], ["later"])
+            wait_until(lambda node=node: get(node, "/health/ready")[0] == 200, "the node has been refilled")
+            with node.connect() as client:  # west may have changed the users with this node's forgotten vote
+                assert not succeeds(client.command, "GET", KEYS[0])
+            if node is east[0]:
+                write(east[1], ["later"])
         cluster.heal()
         wait_until(lambda: missing(cluster.regions["west"][0], [*KEYS, "later"]) == [], "the writes arrive")
         east[1].kill()

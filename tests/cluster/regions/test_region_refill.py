@@ -10,8 +10,8 @@ from support.regions import RegionCluster
 KEYS = [f"k:{number}" for number in range(50)]
 
 
-def gramme(node, *words):
-    done = subprocess.run([node.binary, *words, f"{node.host}:{node.port}"], capture_output=True, text=True,
+def gramme(node, *words, socket=None):
+    done = subprocess.run([node.binary, *words, socket or f"{node.host}:{node.port}"], capture_output=True, text=True,
                           timeout=300, check=False)
     return done.returncode, done.stdout + done.stderr
 
@@ -46,10 +46,11 @@ def test_a_wiped_region_is_not_healthy_and_gives_no_complete_backup():
         cluster.separate()
         west.kill()
         west.replace_disk()
+        operator = west.environment["GRAMME_UNIX_SOCKET"] = f"{cluster.folder}/operator.sock"
         west.start()
         wait_until(lambda: "only other regions have" in west.log_text(), "west says what it waits for")
-        assert gramme(west, "cluster", "wait-healthy", "--local", "--timeout", "0")[0] == 1
-        code, said = gramme(west, "backup", "--to", f"{backups}/early")
+        assert gramme(west, "cluster", "wait-healthy", "--local", "--timeout", "0", socket=operator)[0] == 1
+        code, said = gramme(west, "backup", "--to", f"{backups}/early", socket=operator)
         assert code == 1 and "catching up" in said, said
         cluster.heal()
         wait_healthy(west)

@@ -1,6 +1,7 @@
 """TLS between nodes: each proves by its certificate which node it is."""
 
 import contextlib
+import os
 import re
 import subprocess
 import sys
@@ -38,14 +39,19 @@ def says(node, event, why):
     return re.search(f'event={event} .*why="[^"]*{why}', node.log_text())
 
 
+def begin_without(cluster, node):
+    """A new cluster serves only after all its members have met. Leaves that node stopped, with an empty log."""
+    cluster.start_new()
+    cluster.kill(node)
+    os.remove(node.log)
+
+
 def check_refused(cluster, stranger, why_others, why_stranger):
     """The others serve without it, and both sides say why."""
-    for node in cluster.nodes:
-        node.start()
+    stranger.start()
     others = [node for node in cluster.nodes if node is not stranger]
     wait_until(lambda: all(says(node, "peer-refused", why_others) for node in others), f"others say: {why_others}")
     wait_until(lambda: says(stranger, "peer-refused", why_stranger), f"the stranger says: {why_stranger}")
-    wait_until(lambda: all("event=link-up" in node.log_text() for node in others), "the others are linked")
     assert "event=link-up" not in stranger.log_text()
     for node in others:
         writes(node)
@@ -110,19 +116,21 @@ def test_a_node_joins_a_cluster_that_speaks_tls_alone():
 def test_a_certificate_of_another_authority_is_refused():
     with secured() as (cluster, authority):
         stranger = cluster.nodes[2]
+        begin_without(cluster, stranger)
         files = Authority(cluster.folder, "other").sign_node(stranger, "forged")
         configure(stranger, authority, "require", files)
         check_refused(cluster, stranger, "the other end's certificate was rejected: unable to get local issuer certificate",
                       "the other end rejected the connection: unknown CA")
-        assert says(stranger, "certificate-unusable", "does not verify against tls-ca-cert-file")
+        wait_until(lambda: says(stranger, "certificate-unusable", "does not verify against tls-ca-cert-file"),
+                   "the stranger has checked its own certificate")
 
 
 def test_a_node_that_speaks_no_tls_is_kept_out():
     with secured() as (cluster, authority):
         plain = cluster.nodes[2]
+        begin_without(cluster, plain)
         configure(plain, authority, "no")
-        for node in cluster.nodes:
-            node.start()
+        plain.start()
         wait_until(lambda: says(plain, "greeting-refused", "the peer uses TLS, but this node has 'tls-peers no'"), "it says so")
         for node in cluster.nodes[:2]:
             wait_until(lambda node=node: says(node, "greeting-refused", "the peer does not use TLS") or

@@ -1,6 +1,6 @@
 """Function libraries as state of the cluster: through any node, under faults, across regions and in backups."""
 
-import contextlib
+import subprocess
 import sys
 
 from backup.test_backup import Folder
@@ -78,10 +78,11 @@ def test_libraries_and_users_can_change_after_a_majority_lost_their_disks():
         change_library_and_users(cluster, 2)
 
 
-def has_library_and_user(node):
-    with contextlib.suppress(OSError, AssertionError):  # the node may not accept clients yet
-        return "user1" in str(reply(node, "ACL", "USERS")) and "library_name" in str(reply(node, "FUNCTION", "LIST"))
-    return False
+def has_copied_tables(operator):
+    """Asks through the Unix socket, because one other member is too few for the node to admit clients."""
+    done = subprocess.run(["redis-cli", "-s", operator], input="ACL USERS\nFUNCTION LIST\n", capture_output=True,
+                          text=True, timeout=90, check=False)
+    return "user1" in done.stdout and "library_name" in done.stdout
 
 
 def test_libraries_and_users_can_change_after_every_disk_was_replaced():
@@ -91,8 +92,10 @@ def test_libraries_and_users_can_change_after_every_disk_was_replaced():
         change_library_and_users(cluster, 1)
         wipe(first)
         wipe(second)
+        operator = f"{cluster.folder}/operator.sock"
+        first.environment["GRAMME_UNIX_SOCKET"] = operator
         first.start()
-        wait_until(lambda: has_library_and_user(first), "the first node has copied the tables")
+        wait_until(lambda: has_copied_tables(operator), "the first node has copied the tables")
         wipe(third)
         second.start()
         third.start()

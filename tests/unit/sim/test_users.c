@@ -11,6 +11,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include <cmocka.h>
@@ -309,10 +310,11 @@ static void a_wiped_node_does_not_choose_the_first_table_twice(void **state) {
 }
 
 static bool has_ended;
+static char last_reply[200];
 
 static void received(struct sim_session *session, struct view bytes) {
     (void)session;
-    (void)bytes;
+    (void)snprintf(last_reply, sizeof(last_reply), "%.*s", (int)bytes.size, (const char *)bytes.data);
 }
 
 static void ended(struct sim_session *session) {
@@ -320,22 +322,111 @@ static void ended(struct sim_session *session) {
     has_ended = true;
 }
 
-/* They came in by the users of its configuration, which are not the cluster's. */
-static void its_clients_until_then_are_sent_away(void **state) {
+/* Whether a new client is `default` at every shard. The only other reply allowed is LOADING at every shard. */
+static bool admits_default(struct scene *scene, uint32_t node) {
+    uint32_t admitting = 0;
+    for (uint32_t shard = 0; shard < SHARDS; shard++) {
+        struct sim_session session = {.received = received, .ended = ended, .logs_in = true};
+        assert_true(node_session_open(&scene->cluster.nodes[node], shard, &session));
+        last_reply[0] = '\0';
+        node_session_send(&session, VIEW("ACL WHOAMI\r\n"));
+        pass_ms(scene, 10);
+        node_session_close(&session);
+        const bool is_in = strcmp(last_reply, "$7\r\ndefault\r\n") == 0;
+        assert_true(is_in || strstr(last_reply, "-LOADING this node " USERS_UNKNOWN_PROBLEM) == last_reply);
+        admitting += is_in ? 1 : 0;
+    }
+    assert_true(admitting == 0 || admitting == SHARDS);
+    return admitting > 0;
+}
+
+static void wipe(struct scene *scene, uint32_t node) {
+    node_crash(&scene->cluster.nodes[node], 0);
+    memory_leaf_wipe(scene->cluster.nodes[node].leaf);
+}
+
+/* Only nodes 0 and 2 have the latest table, which may be the first one. */
+static void neither_time_nor_a_stale_member_nor_a_restart_opens_a_wiped_node(void **state) {
     (void)state;
-    struct scene *scene = scene_new(NODES);
+    for (int has_table = 0; has_table < 2; has_table++) {
+        struct scene *scene = scene_new(NODES);
+        if (has_table) {
+            asks(scene, 0, 0, "ann", "on");
+            pass_ms(scene, 1000);
+        }
+        node_crash(&scene->cluster.nodes[1], 0);
+        pass_ms(scene, 2000);
+        asks(scene, 0, 1, "bob", "on");
+        passes_until_answered(scene, 1);
+        node_crash(&scene->cluster.nodes[0], 0);
+        wipe(scene, 2);
+        start(scene, 2);
+        pass_ms(scene, 2 * USERS_PATIENCE_MS);
+        assert_false(admits_default(scene, 2));
+        start(scene, 1);
+        pass_ms(scene, 2 * USERS_PATIENCE_MS);
+        assert_false(admits_default(scene, 2));
+        node_crash(&scene->cluster.nodes[2], 0);
+        start(scene, 2);
+        pass_ms(scene, 2 * USERS_PATIENCE_MS);
+        assert_false(admits_default(scene, 2));
+        start(scene, 0);
+        pass_ms(scene, 3000);
+        assert_true(admits_default(scene, 2) && has_user(scene, 2, 1, "bob"));
+        scene_free(scene);
+    }
+}
+
+static void wiped_nodes_do_not_vouch_for_each_other(void **state) {
+    (void)state;
+    struct scene *scene = scene_new(5);
     asks(scene, 0, 0, "ann", "on");
     pass_ms(scene, 1000);
+    node_crash(&scene->cluster.nodes[0], 0);
+    for (uint32_t node = 1; node < 5; node++) {
+        wipe(scene, node);
+    }
+    for (uint32_t node = 1; node < 5; node++) {
+        start(scene, node);
+    }
+    pass_ms(scene, 2 * USERS_PATIENCE_MS);
+    assert_false(admits_default(scene, 4));
+    start(scene, 0);
+    pass_ms(scene, 3000);
+    assert_true(admits_default(scene, 4) && has_user(scene, 4, 1, "ann"));
+    scene_free(scene);
+}
+
+static void a_majority_that_knows_is_enough_for_a_wiped_node(void **state) {
+    (void)state;
+    struct scene *scene = scene_new(5);
+    node_crash(&scene->cluster.nodes[0], 0);
+    for (uint32_t node = 1; node < 5; node++) { /* as in a rolling restart with `storage memory` */
+        wipe(scene, node);
+        start(scene, node);
+        pass_ms(scene, 3000);
+        assert_true(admits_default(scene, node));
+    }
+    scene_free(scene);
+}
+
+static void a_client_that_came_too_early_is_not_logged_in_afterwards(void **state) {
+    (void)state;
+    struct scene *scene = scene_new(NODES);
+    asks(scene, 0, 0, "default", "resetpass");
+    pass_ms(scene, 1000);
     for (uint32_t shard = 0; shard < SHARDS; shard++) {
-        struct sim_session session = {.received = received, .ended = ended};
-        node_crash(&scene->cluster.nodes[2], 0);
-        memory_leaf_wipe(scene->cluster.nodes[2].leaf);
+        struct sim_session session = {.received = received, .ended = ended, .logs_in = true};
+        wipe(scene, 2);
         start(scene, 2);
         has_ended = false;
         assert_true(node_session_open(&scene->cluster.nodes[2], shard, &session));
         pass_ms(scene, 3000);
-        assert_true(has_user(scene, 2, 0, "ann"));
-        assert_true(has_ended);
+        assert_false(has_ended);
+        node_session_send(&session, VIEW("ACL WHOAMI\r\n"));
+        pass_ms(scene, 10);
+        assert_string_equal(last_reply, "-NOAUTH Authentication required.\r\n");
+        node_session_close(&session);
     }
     scene_free(scene);
 }
@@ -436,7 +527,10 @@ int main(void) {
         cmocka_unit_test(a_node_that_lost_its_disk_learns_and_votes_again),
         cmocka_unit_test(nor_does_it_choose_again_what_it_chose_before),
         cmocka_unit_test(a_wiped_node_does_not_choose_the_first_table_twice),
-        cmocka_unit_test(its_clients_until_then_are_sent_away),
+        cmocka_unit_test(neither_time_nor_a_stale_member_nor_a_restart_opens_a_wiped_node),
+        cmocka_unit_test(wiped_nodes_do_not_vouch_for_each_other),
+        cmocka_unit_test(a_majority_that_knows_is_enough_for_a_wiped_node),
+        cmocka_unit_test(a_client_that_came_too_early_is_not_logged_in_afterwards),
         cmocka_unit_test(a_coordinator_that_is_behind_fetches_the_library),
         cmocka_unit_test(a_repeated_change_is_skipped_only_on_the_latest_table),
         cmocka_unit_test(one_node_is_a_majority_of_itself),
