@@ -54,9 +54,10 @@ static const struct {
     [FINDING_ZONES_SHARED] = {"zones-shared", SEVERITY_WARNING,
                               "has $ partitions with their replicas in fewer zones than they could be: give the zones "
                               "similar total weights"},
-    [FINDING_SETTINGS_DIFFER] = {"settings-differ", SEVERITY_WARNING,
-                                 "and @ differ in answers-for or moved-port-offset, so clients can miss keys or be "
-                                 "sent to the wrong port: give all nodes the same values"},
+    [FINDING_SETTINGS_DIFFER] =
+        {"settings-differ", SEVERITY_WARNING,
+         "and @ differ in a setting such as answers-for, moved-port-offset, redis-mode or ordering, so clients get "
+         "different behaviour: compare 'gramme check-config' on both, and give all nodes the same values"},
     [FINDING_USERS_DIFFER] = {"users-differ", SEVERITY_WARNING,
                               "and @ were started with different requirepass or user settings, so a login can work on "
                               "only one of them: give all nodes the same values"},

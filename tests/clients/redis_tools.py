@@ -87,7 +87,8 @@ class Benchmark(Tool):
     REQUESTS = 2000
 
     def benchmark(self, tests, requests, connections=20):
-        output = self.run("redis-benchmark", "-p", str(self.ports[0]), *self.secure, "-t", ",".join(tests), "-n", str(requests), "-c",
+        port = self.share_ports[0] if self.is_cluster else self.ports[0]
+        output = self.run("redis-benchmark", "-p", str(port), *self.secure, "-t", ",".join(tests), "-n", str(requests), "-c",
                           str(connections), "-P", "4", "-r", str(KEYS), "-d", "64", "--csv", *(["--cluster"] if self.is_cluster else []))
         rates = dict(re.findall(r'^"([A-Z][^"]*)","([0-9.]+|inf)"', output, re.MULTILINE))
         complaints = [line for line in output.splitlines() if re.search("error|warning|could not", line, re.IGNORECASE)]

@@ -112,6 +112,8 @@ def run(root, report):
     report.check("no banned calls", banned_calls(root))
     report.check("one way to start a program and to convert a time", misplaced_calls(root))
     report.check("nothing left unfinished", found_in_lines(root, text_files(root), UNFINISHED, "left unfinished"))
+    report.check("no merge conflicts",
+                 found_in_lines(root, text_files(root), re.compile("^(<{7}|>{7}) "), "the marker of a conflict"))
     report.check("no tabs", found_in_lines(root, text_files(root), re.compile("\t"), "a tab"))
     report.check("no trailing blanks", found_in_lines(root, text_files(root), re.compile(r"[ \t]$"), "trailing blank"))
     report.check("headers open with their contract", headers_without_contract(root))

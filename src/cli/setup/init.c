@@ -311,8 +311,7 @@ const struct command command_init = {
             "                   of a cluster\n"
             "  --tls            use TLS even on loopback\n"
             "  --insecure       serve other machines without passwords or encryption. Anyone\n"
-            "                   who can reach the ports has full access and can become a\n"
-            "                   member.\n"
+            "                   who can reach the ports has full access.\n"
             "\n"
             "Exit codes: 0 success, 1 failure, 2 usage error, 3 the --join configuration is\n"
             "invalid.\n",

@@ -389,7 +389,7 @@ static void append_setting(struct buffer *page, const struct description *settin
                       setting->default_text != NULL ? setting->default_text : unset);
     }
     if (facts.is_live) {
-        buffer_append_string(page, "- `CONFIG SET` changes it on a running node\n");
+        buffer_append_string(page, "- `CONFIG SET` changes it without a restart\n");
     }
     text_append_paragraphs(page, setting->text);
     if (strcmp(setting->name, "keyspace") == 0) {

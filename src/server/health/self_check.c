@@ -12,6 +12,7 @@
 #include "members/troubles.h"
 #include "server/certificates.h"
 #include "server/clock.h"
+#include "server/config/settings.h"
 #include "server/health/config_watch.h"
 #include "server/health/disk_use.h"
 #include "core/trends.h"
@@ -50,6 +51,7 @@ struct self_check {
     struct trends trends;
     uint64_t logged_kinds; /* a bit for each kind of finding */
     uint64_t users_hash;
+    uint64_t settings_hash;
 
     pthread_mutex_t mutex; /* guards the results of the last poll */
     struct health_report polled;
@@ -58,12 +60,18 @@ struct self_check {
 
 _Static_assert(FINDING_KIND_COUNT <= 64, "logged_kinds has a bit for each kind");
 
+static void hash_common_setting(void *context, struct view name, struct view value) {
+    uint64_t *hash = context;
+    *hash = settings_is_inheritable(name) ? hash64(value, *hash) | 1 : *hash;
+}
+
 struct self_check *self_check_new(struct node *node, const struct start_settings *start) {
     struct self_check *check = heap_take_zeroed(sizeof(*check));
     check->node = node;
     check->stop_obstacle = AILMENT_UNREACHABLE;
     check->config = config_watch_new(node->config, start, node->started_at);
     check->users_hash = hash64(start->users, 0) | 1;
+    config_describe(node->config, false, hash_common_setting, &check->settings_hash);
     pthread_mutex_init(&check->mutex, NULL);
     self_check_poll(check);
     return check;
@@ -215,13 +223,12 @@ static void log_changes(struct self_check *check, const struct health_report *re
 }
 
 static void make_report(struct self_check *check, struct loop *loop, uint64_t now_ms) {
-    const struct config *config = check->node->config;
     struct cluster_settings cluster = shard_cluster_settings(loop->shard);
     struct trend_sample sample = take_sample(check, loop, now_ms);
     pthread_mutex_lock(&check->mutex);
     struct health_report report = check->polled;
     pthread_mutex_unlock(&check->mutex);
-    report.settings_hash = (uint64_t)config->moved_port_offset << 8 | (uint64_t)config->answers_for << 1 | 1;
+    report.settings_hash = check->settings_hash;
     /* Once a command has changed the users, all members share one table. */
     report.users_hash = cluster.users_version == 0 ? check->users_hash : 0;
     trends_check(&check->trends, &sample, &report);

@@ -7,7 +7,7 @@ import tempfile
 
 from harness import WAIT_SECONDS, Cluster, Resp, run_tests, wait_until
 from operations.test_edited_files import accepts, refusal, restart
-from support.members import grow
+from support.members import address, gramme_cluster, grow
 from upgrade.test_old_data import SETTINGS, stopped_cluster
 
 MOVED_PORT_OFFSET = 2000  # the DynamoDB port of these nodes is unused
@@ -101,6 +101,7 @@ def test_a_cluster_of_0_6_0_keeps_its_defaults():
         edited.rewrite_config(("node-id", "redis-mode standalone\nnode-id"))
         restart(edited)
         assert modes(edited) == ("standalone", "no")
+        wait_until(lambda: "settings-differ" in gramme_cluster("status", "--json", address(edited)), "it is reported")
 
 
 if __name__ == "__main__":
