@@ -202,7 +202,7 @@ static bool protects_cache_keys(const struct shard *shard, const struct keyspace
 void keyspaces_begin(struct shard *shard, const struct operation *operation, const struct origin *origin) {
     struct keyspace_change change;
     struct keyspace_table table = *shard->options.keyspaces;
-    table.replicas = (uint8_t)default_quorums_replicas(&table, shard->ring);
+    default_quorums_adapt(&table, shard->ring); /* while all quorums were fixed, the table has not followed N */
     const char *problem = keyspace_change_decode(operation->value, &change)
                               ? keyspace_table_change(&table, &change, most_replicas(shard->ring))
                               : "ERR the keyspace change is malformed, or this version does not support it";

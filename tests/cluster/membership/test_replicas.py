@@ -136,6 +136,15 @@ def test_default_quorums_follow_and_others_stay():
         wait_until(lambda: all(quorums(node) == before for node in cluster.nodes), "the quorums are lowered")
 
 
+def test_a_quorum_that_is_a_majority_again_is_one_of_the_present_replicas():
+    with Cluster(4, settings={"storage": "memory", "partitions": 16}) as cluster:
+        first = cluster.nodes[0]
+        set_quorums(first, 3)
+        change_replicas(cluster.nodes, 4)
+        first.ask("GRAMME.KEYSPACE", "SET", "", "read-quorum", "majority", "primary-read-quorum", 3)
+        assert quorums(first)[""] == (3, 3, 3, 0)
+
+
 def test_quorums_rise_when_the_members_for_more_replicas_join():
     settings = {"storage": "memory", "partitions": 16}
     with Cluster(3, room=1, settings=settings) as cluster:
