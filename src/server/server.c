@@ -817,8 +817,7 @@ int server_run(struct config *config) {
         return EXIT_CODE_FAILURE;
     }
     node->mail = mail_new(node->shard_count);
-    start_settings_prepare(&stage.settings, config);
-    int code = run_listening(&stage);
+    int code = start_settings_prepare(&stage.settings, config) ? run_listening(&stage) : EXIT_CODE_CONFIGURATION;
     monitor_end(stage.monitor);
     watch_free(node->watch);
     self_check_free(node->self_check);

@@ -113,6 +113,10 @@ static bool keeps_own_users(struct node_id node, bool has_users, const struct cl
 bool inherited_contradicts(struct view lines, struct node_id node, const struct cluster_answer *answer,
                            struct buffer *why) {
     struct line line;
+    if (lines_would_leave_open(lines, &answer->settings)) {
+        buffer_printf(why, LINES_OPEN_PROBLEM " (requirepass)");
+        return true;
+    }
     if (!keeps_own_users(node, true, answer) &&
         (lines_find_contradiction(lines, LINE_PASSWORD, &answer->settings, &line) ||
          lines_find_contradiction(lines, LINE_USER, &answer->settings, &line))) {

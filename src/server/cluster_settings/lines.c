@@ -191,6 +191,32 @@ static bool has_rules(struct view rules, struct view wanted) {
     return has_all;
 }
 
+static uint8_t sign_of(struct view rules) {
+    return rules.size > 0 && (rules.data[0] == '+' || rules.data[0] == '-') ? rules.data[0] : 0;
+}
+
+/* Takes the first rules whose order does not matter: those of one selector that all allow commands, all forbid them, or
+ * are not about commands. A rule for all commands makes the others of its run redundant. */
+static struct view take_run(struct view *rules) {
+    const struct view all = *rules;
+    const struct view first = view_take_until(rules, ' ');
+    while (rules->size > 0 && rules->data[0] != '(' && sign_of(*rules) == sign_of(first)) {
+        (void)view_take_until(rules, ' ');
+    }
+    const bool is_for_all = view_equal(first, VIEW("+@all")) || view_equal(first, VIEW("-@all"));
+    return is_for_all ? first : view_slice(all, 0, all.size - rules->size);
+}
+
+static bool are_same_rules(struct view one, struct view other) {
+    bool are_same = true;
+    while (are_same && (one.size > 0 || other.size > 0)) {
+        const struct view run = take_run(&one);
+        const struct view other_run = take_run(&other);
+        are_same = has_rules(run, other_run) && has_rules(other_run, run);
+    }
+    return are_same;
+}
+
 static bool keyspace_agrees(const struct line *line, const struct cluster_settings *cluster) {
     struct keyspace keyspace = *keyspace_of_name(cluster->keyspaces, line->subject);
     if (keyspace.prefix_bytes != line->subject.size) {
@@ -248,8 +274,7 @@ static bool agrees(const struct line *line, const struct cluster_settings *clust
     case LINE_PASSWORD:
         return has_rules(rules_of(cluster->users, DEFAULT_USER), line->value);
     case LINE_USER:
-        value = rules_of(cluster->users, line->subject);
-        return has_rules(value, line->value) && has_rules(line->value, value);
+        return are_same_rules(rules_of(cluster->users, line->subject), line->value);
     case LINE_KEYSPACE:
         return keyspace_agrees(line, cluster);
     case LINE_SETTING:
@@ -281,6 +306,16 @@ bool lines_find_contradiction(struct view lines, enum line_kind kind, const stru
         }
     }
     return false;
+}
+
+bool lines_would_leave_open(struct view lines, const struct cluster_settings *cluster) {
+    struct line line;
+    bool has_password = false;
+    for (struct reader reader = reader_of(lines); lines_next(&reader, &line);) {
+        has_password = has_password || (line.kind == LINE_PASSWORD && !has_rules(line.value, VIEW("nopass")));
+    }
+    return has_password && cluster->users_version > 0 &&
+           has_rules(rules_of(cluster->users, DEFAULT_USER), VIEW("on nopass"));
 }
 
 /* ---- edits ---- */

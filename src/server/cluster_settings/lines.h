@@ -34,6 +34,13 @@ void lines_append_name(const struct line *line, struct buffer *text);
 bool lines_find_contradiction(struct view lines, enum line_kind kind, const struct cluster_settings *cluster,
                               struct line *ret_line);
 
+/* Whether the lines close the default user, while the cluster would ignore them and admit everybody. A node without a
+ * record of its lines cannot tell whether they were edited, and must not start on the guess that they were not. */
+bool lines_would_leave_open(struct view lines, const struct cluster_settings *cluster);
+#define LINES_OPEN_PROBLEM                                                                                             \
+    "this configuration asks for a password, but the cluster admits clients without one until you run ACL SETUSER "    \
+    "default resetpass '>PASSWORD' on a member"
+
 enum edit_status {
     EDIT_AGREES,      /* the cluster has every edited value */
     EDIT_NEEDS_START, /* no command has changed the others yet, so a start takes them from the configuration */

@@ -50,20 +50,35 @@ static bool has_lost_what_it_inherited(const struct start_settings *start, const
     return start->source == INHERITED_UNREADABLE || (config->seed_count == 0 && empty_folder_is_refilled(config));
 }
 
-void start_settings_prepare(struct start_settings *start, struct config *config) {
+/* A node with seeds compares its users when it joins. */
+static bool has_users_but_no_record(const struct start_settings *start, const struct config *config) {
+    return config->seed_count == 0 && buffer_size(&start->own_users) > 0 && config->storage == CONFIG_STORAGE_MEMORY;
+}
+
+bool start_settings_prepare(struct start_settings *start, struct config *config) {
+    bool is_open = false;
     config_users(config, &start->own_users);
     lines_of_config(config, buffer_view(&start->own_users), &start->lines);
     start->source = inherited_load(&start->inherited, config);
-    if (has_lost_what_it_inherited(start, config)) {
+    if (has_lost_what_it_inherited(start, config) || has_users_but_no_record(start, config)) {
         struct inquiry inquiry = {0};
         cluster_inquire_of_others(config, &inquiry);
         if (inquiry.result == INQUIRY_ACCEPTED) {
             inherited_take_settings(&start->inherited, config, inquiry.answer.found.offer);
+            is_open = lines_would_leave_open(buffer_view(&start->lines), &inquiry.answer.settings);
         }
         cluster_answer_release(&inquiry.answer);
     }
+    if (is_open) {
+        log_event(CONFIG_LOG_ERROR, "join-refused",
+                  "why=\"" LINES_OPEN_PROBLEM "\" do=\"run that command, or remove the password from this "
+                  "configuration\" data=\"%s\"",
+                  config->data);
+        return false;
+    }
     start_settings_refresh(start, config);
     log_inherited(&start->inherited);
+    return true;
 }
 
 static bool is_written(bool has_succeeded, const struct config *config, const char *name) {
@@ -144,6 +159,9 @@ static bool check_edits(struct view before, struct view now, const struct config
         cluster_inquire_of_others(config, &inquiry);
     }
     if (inquiry.result == INQUIRY_ACCEPTED) {
+        /* A running member refuses a node with other keyspaces, so its own count as if a command had set them. */
+        const bool are_configured = cluster.keyspaces->version == 0 && inquiry.answer.keyspaces.version == 0;
+        inquiry.answer.keyspaces.version += are_configured ? 1 : 0;
         take_newer(&cluster, &inquiry.answer.settings);
         buffer_clear(&what);
         buffer_clear(&command);

@@ -25,8 +25,9 @@ struct start_settings {
     struct buffer offer; /* to the nodes that join */
 };
 
-/* Call it before the node listens, because an inherited setting can open a port. It writes nothing. */
-void start_settings_prepare(struct start_settings *start, struct config *config);
+/* Call it before the node listens, because an inherited setting can open a port. It writes nothing. Returns false
+ * after logging that the cluster would ignore the node's password. */
+bool start_settings_prepare(struct start_settings *start, struct config *config);
 /* Call it before the database is created, which could otherwise be mistaken for that of an earlier release. Returns
  * false after logging why the folder cannot be written. */
 bool start_settings_create(const struct start_settings *start, const struct config *config);

@@ -147,6 +147,48 @@ def test_a_node_that_was_down_asks_the_others():
         restart(third)
 
 
+def test_the_order_of_rules_counts_where_it_changes_their_meaning():
+    rules = "on >first ~a ~b +get +set -@dangerous +keys (~c +get) (~d +set) (~e +del)"
+    with Cluster(1, settings={**ALONE, "user bob": rules, "user eve": "on +get"}) as cluster:
+        node = cluster.nodes[0]
+        node.ask("ACL", "SETUSER", "eve", "-get", "+set")
+        for edit in ("-@dangerous +keys", "+keys -@dangerous"), ("+get) (~d +set)", "+set) (~d +get)"):
+            cluster.write_config(node, {"user bob": rules.replace(*edit)})
+            assert refusal(node)[0] == "user bob", edit
+        reordered = rules.replace("~a ~b +get +set", "~b ~a +set +get")
+        cluster.write_config(node, {"user bob": reordered, "user eve": "on +set"})
+        restart(node)
+
+
+def test_keyspaces_are_edited_only_while_all_nodes_are_stopped():
+    with Cluster(2, settings={"partitions": 16}) as cluster:
+        first, second = cluster.nodes
+        for node in cluster.nodes:
+            cluster.write_config(node, {"keyspace cache:": "durability none"})
+        assert refusal(first) == ("keyspace cache:", "GRAMME.KEYSPACE SET 'cache:' durability none")
+        assert second.stop() == 0
+        cluster.start()
+        assert b"cache:" in first.ask("GRAMME.KEYSPACES")[2]
+
+
+def test_a_node_without_data_does_not_start_open_against_its_password():
+    def assert_refused(node):
+        node.start()
+        assert node.process.wait(WAIT_SECONDS) == 3 and "ACL SETUSER default" in node.log_text()
+
+    password = {"requirepass": "long-and-new"}
+    with Cluster(3, room=1, settings={"partitions": 16}, node_settings={2: {"storage": "memory"}}) as cluster:
+        first, wiped, diskless = cluster.nodes
+        first.ask("ACL", "SETUSER", "bob", "on", ">first")
+        for node, storage in (wiped, "rocksdb"), (diskless, "memory"):
+            assert node.stop() == 0
+            node.replace_disk()
+            cluster.write_config(node, {**password, "storage": storage})
+            assert_refused(node)
+            assert_refused(node)
+        assert_refused(cluster.add_node([first], password))
+
+
 def test_a_running_node_warns_of_an_edit_and_records_one_that_agrees():
     with Cluster(1, settings=ALONE) as cluster:
         node = cluster.nodes[0]
