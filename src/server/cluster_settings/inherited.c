@@ -5,9 +5,9 @@
 #include "server/cluster_settings/lines.h"
 #include "server/cluster_settings/sealed_file.h"
 #include "server/config/settings.h"
+#include "server/folder.h"
 
 #include <stdio.h>
-#include <unistd.h>
 
 static void add_setting(struct buffer *settings, struct view name, struct view value) {
     write_sized(settings, name);
@@ -19,7 +19,7 @@ static void add_setting(struct buffer *settings, struct view name, struct view v
 static bool has_database(const struct config *config) {
     char path[CONFIG_PATH_SIZE + 4];
     (void)snprintf(path, sizeof(path), "%s/db", config->data);
-    return config->storage != CONFIG_STORAGE_MEMORY && access(path, F_OK) == 0;
+    return config->storage != CONFIG_STORAGE_MEMORY && folder_has_entries(path);
 }
 
 static void keep_old_default(struct inherited *inherited, const struct config *config, const char *name,

@@ -111,10 +111,15 @@ static void add_users(const struct config *config, struct view users, struct buf
                              .value = buffer_view(&passwords),
                              .is_set = buffer_size(&config->password) > 0});
     buffer_release(&passwords);
+    bool has_default = false;
     for (struct reader reader = reader_of(buffer_view(&config->users)); reader_left(&reader) > 0;) {
         const struct view name = read_sized(&reader);
         (void)read_sized(&reader);
         add(lines, (struct line){.kind = LINE_USER, .subject = name, .value = rules_of(users, name), .is_set = true});
+        has_default = has_default || view_equal(name, DEFAULT_USER);
+    }
+    if (!has_default) {
+        add(lines, (struct line){.kind = LINE_USER, .subject = DEFAULT_USER, .value = rules_of(users, DEFAULT_USER)});
     }
 }
 
@@ -379,7 +384,9 @@ static void explain_edit(const struct line *line, struct buffer *command) {
     if (line->kind == LINE_PASSWORD) {
         buffer_printf(command, "ACL SETUSER default %s", has_password ? "resetpass '>PASSWORD'" : "nopass");
     } else if (line->kind == LINE_USER) {
-        buffer_printf(command, "ACL SETUSER %.*s resetpass resetkeys resetchannels clearselectors -@all RULES...",
+        buffer_printf(command,
+                      "ACL SETUSER %.*s resetpass resetkeys resetchannels clearselectors -@all off "
+                      "ratelimit:0 RULES...",
                       TEXT(line->subject));
     } else if (line->kind == LINE_SETTING) {
         buffer_printf(command, "CONFIG SET %.*s '%.*s'", TEXT(line->subject), TEXT(line->value));
@@ -394,10 +401,9 @@ static void explain_edit(const struct line *line, struct buffer *command) {
 }
 
 static void explain_removal(const struct line *old, struct buffer *command) {
-    const char *words = old->kind == LINE_MEMBER                 ? "gramme cluster leave"
-                        : old->kind == LINE_KEYSPACE             ? "GRAMME.KEYSPACE DEL"
-                        : view_equal(old->subject, DEFAULT_USER) ? "ACL SETUSER"
-                                                                 : "ACL DELUSER";
+    const char *words = old->kind == LINE_MEMBER     ? "gramme cluster leave"
+                        : old->kind == LINE_KEYSPACE ? "GRAMME.KEYSPACE DEL"
+                                                     : "ACL DELUSER";
     buffer_printf(command, "%s '%.*s'", words, TEXT(old->subject));
 }
 

@@ -76,8 +76,10 @@ def modes(node):
 
 
 def test_a_new_cluster_has_the_defaults_of_init():
-    with Cluster(1, settings={"partitions": 16}) as cluster:
+    with Cluster(1, start=False, settings={"partitions": 16}) as cluster:
         node = cluster.nodes[0]
+        os.makedirs(f"{node.folder}/db")  # as a place to mount a disk at
+        cluster.start()
         assert modes(node) == ("standalone", "yes")
         restart(node)
         assert modes(node) == ("standalone", "yes")

@@ -95,7 +95,7 @@ def test_lines_that_commands_have_outdated_may_stay_or_go():
 
 
 def test_the_named_command_makes_the_edit_acceptable():
-    with Cluster(1, settings={**ALONE, "user bob": "on >first ~a* +get"}, dynamodb=True) as cluster:
+    with Cluster(1, settings={**ALONE, "user bob": "on >first ~a* +get ratelimit:99"}, dynamodb=True) as cluster:
         node = cluster.nodes[0]
         node.ask("GRAMME.ACCESSKEY", "CREATE", "bob")
         node.ask("GRAMME.KEYSPACE", "SET", "other:", "durability", "interval")
@@ -158,6 +158,20 @@ def test_the_order_of_rules_counts_where_it_changes_their_meaning():
         reordered = rules.replace("~a ~b +get +set", "~b ~a +set +get")
         cluster.write_config(node, {"user bob": reordered, "user eve": "on +set"})
         restart(node)
+
+
+def test_the_line_of_the_default_user_may_go_if_nothing_changes():
+    with Cluster(1, settings={**ALONE, "user default": "on nopass ~* &* +@all -keys"}) as cluster:
+        node = cluster.nodes[0]
+        node.ask("ACL", "SETUSER", "bob")
+        cluster.write_config(node, {"user default": None})
+        assert refusal(node)[1].startswith("ACL SETUSER default resetpass")
+        cluster.write_config(node, {})
+        restart(node)
+        node.ask("ACL", "SETUSER", "default", "+@all")
+        for line in "on nopass ~* &* +@all", None:
+            cluster.write_config(node, {"user default": line})
+            restart(node)
 
 
 def test_keyspaces_are_edited_only_while_all_nodes_are_stopped():
