@@ -116,15 +116,8 @@ static bool close_store(const char *path) {
 /* The permissions that the data folder can do without. It can be a shared folder such as /srv, whose mode is not the
  * node's to change. */
 static mode_t unneeded_permissions(DIR *folder, const char *const *stores) {
-    static const char *const others[] = {".",
-                                         "..",
-                                         "lost+found",
-                                         CONFIG_NEW_NODE_FILE,
-                                         DISCOVERY_GENERATION_FILE,
-                                         DISCOVERY_TLS_FOLDER,
-                                         INHERITED_FILE "*",
-                                         RECORDED_LINES_FILE "*",
-                                         NULL};
+    static const char *const others[] = {
+        ".", "..", "lost+found", CONFIG_NEW_NODE_FILE, DISCOVERY_GENERATION_FILE, DISCOVERY_TLS_FOLDER, NULL};
     mode_t unneeded = NOT_OWNER;
     for (const struct dirent *entry; (entry = readdir(folder)) != NULL;) {
         struct stat about;
@@ -138,7 +131,9 @@ static mode_t unneeded_permissions(DIR *folder, const char *const *stores) {
 }
 
 bool secrecy_close_data(const char *data) {
-    static const char *const stores[] = {"db", "db.damaged-*", "db.rejected", "db.unused", "removed-[0-9]*", NULL};
+    static const char *const stores[] = {
+        "db", "db.damaged-*", "db.rejected", "db.unused", "removed-[0-9]*", INHERITED_FILE "*", RECORDED_LINES_FILE "*",
+        NULL};
     struct stat about;
     DIR *folder = opendir(data);
     if (folder == NULL) {
