@@ -205,6 +205,17 @@ static void print_problems(const struct plan *plan) {
     }
 }
 
+/* All regions have the same quorums. */
+static void print_small_region(const struct planning *planning, const struct plan *plan) {
+    const uint32_t replicas = plan->after.replica_count;
+    const uint32_t quorum = majority_of(planning->total.after.replica_count);
+    if (replicas > majority_of(replicas) && replicas <= quorum) {
+        printf("WARNING: the default quorums would be %u, a majority of the largest region, so this region could not "
+               "serve by itself while one of its %u replicas is down\n",
+               quorum, replicas);
+    }
+}
+
 static void print_keyspaces(const struct planning *planning) {
     FOR_EACH(keyspace, planning->keyspaces) {
         uint32_t owners = planning->total.after.replica_count;
@@ -301,6 +312,7 @@ static void print_plan(const struct planning *planning) {
             print_moves(plan);
         }
         print_problems(plan);
+        print_small_region(planning, plan);
     }
     print_keyspaces(planning);
     print_away(planning);

@@ -221,6 +221,20 @@ def test_quorums_are_limited_by_the_largest_region():
             assert not succeeds(client.command, "GRAMME.KEYSPACE", "SET", "a:", "write-quorum", 3)
 
 
+def test_the_plan_names_a_region_that_is_too_small_for_the_default_quorums():
+    with Cluster(7, start=False, settings={"region east": 3, "region west": 3, "storage": "memory"}) as cluster:
+        for node in cluster.nodes:
+            node.zone = f"{'east' if node.index < 3 else 'west'}/{node.zone}"
+        for node in cluster.nodes:
+            cluster.write_config(node, {"partitions": 16})
+        cluster.start()
+        first = cluster.nodes[0]
+        gramme_cluster("region", "replicas", "west", "4", address(first))
+        assert gramme_cluster("plan", address(first)).count("while one of its 3 replicas is down") == 1
+        wait_settled(first, commit(first))
+        assert all(node.info()["gramme_write_quorum"] == "3" for node in cluster.nodes)
+
+
 def test_nodes_without_disks_restart_in_turn_while_separated():
     with RegionCluster({"east": 2, "west": 2}, 2, 0, {"storage": "memory", "partitions": 16}) as cluster:
         east = cluster.regions["east"]
