@@ -226,7 +226,7 @@ void front_drop_errors(struct front *from);
 void front_take_users(struct front *front, uint64_t version, struct view table);
 /* The function libraries that this thread has (script/function_table.h). */
 struct function_index *front_functions(struct front *front);
-/* Until the users are known, clients other than the operator get LOADING. Each then starts anew, as `default` or as
+/* Until the users are known, clients other than the operator get LOADING. Each then starts again, as `default` or as
  * nobody. Call it after front_take_users(). */
 void front_take_users_standing(struct front *front, enum users_standing standing);
 /* The users that this node went by until now were never those of the cluster: whoever came in by them goes. */

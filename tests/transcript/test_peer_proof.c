@@ -122,7 +122,7 @@ static void a_proof_in_the_wrong_role_is_rejected(void **state) {
     rig_free(rig);
 }
 
-/* Whoever has taken over a member's address could otherwise pass the dialer's proof on to a third node. */
+/* A process that has taken over a member's address could otherwise pass the dialer's proof on to a third node. */
 static void a_hello_for_another_node_gets_no_proof(void **state) {
     (void)state;
     struct rig *rig = new_rig();

@@ -253,6 +253,9 @@ def test_what_is_wrong_is_said_and_the_exit_code_says_it_too():
         assert run(BINARY, "server", "--config", node.config).returncode == 3
         # The data folder can't be made.
         node.rewrite_config((f"data {node.folder}", "data /proc/nowhere"), ("no-such-setting 1\n", ""))
+        misplaced = run(BINARY, "server", "--config", node.config)
+        assert misplaced.returncode == 1 and "data-folder-empty" in misplaced.stderr, misplaced
+        os.remove(node.config + ".store")
         unusable = run(BINARY, "server", "--config", node.config)
         assert unusable.returncode == 1 and "data-unusable" in unusable.stderr, unusable
 
