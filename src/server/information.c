@@ -281,9 +281,14 @@ void information_publish(struct loop *loop) {
 
 /* ---- CONFIG GET ---- */
 
-void configuration_describe(const struct node *node, void (*emit)(void *context, struct view name, struct view value),
+void configuration_describe(const struct loop *loop, void (*emit)(void *context, struct view name, struct view value),
                             void *context) {
-    const struct config *config = node->config;
+    const struct node *node = loop->node;
+    const struct cluster_settings cluster = shard_cluster_settings(loop->shard);
+    struct config present = *node->config;
+    present.keyspaces.keyspaces[0] = cluster.keyspaces->keyspaces[0];
+    present.replicas = ring_configured_replica_count(cluster.ring);
+    const struct config *config = &present;
     const char *address = config->members[config->self].client_address;
     char host[MEMBER_ADDRESS_SIZE] = "";
     char number[24];

@@ -17,8 +17,9 @@ void information_publish(struct loop *loop);
 /* Adds up the counts of all loops, and takes the worst of their states. Any thread may call this. */
 struct loop_figures node_figures(const struct node *node);
 
-/* Every setting: Redis' names that clients look for, then Gramme's own. */
-void configuration_describe(const struct node *node, void (*emit)(void *context, struct view name, struct view value),
+/* Every setting: Redis' names that clients look for, then Gramme's own. N and the options of the default keyspace are
+ * the cluster's present ones. On the loop's thread. */
+void configuration_describe(const struct loop *loop, void (*emit)(void *context, struct view name, struct view value),
                             void *context);
 
 #endif

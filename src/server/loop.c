@@ -99,8 +99,7 @@ static void driver_mail_wake(void *self, uint32_t to_shard) {
 
 static void driver_configuration(void *self, void (*emit)(void *context, struct view name, struct view value),
                                  void *context) {
-    const struct loop *loop = self;
-    configuration_describe(loop->node, emit, context);
+    configuration_describe(self, emit, context);
 }
 
 static void driver_sleep(void *self, uint64_t ms) {

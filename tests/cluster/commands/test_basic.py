@@ -1,6 +1,7 @@
 """What a user does first, on real nodes: set and get through any of them, with any client, and restart them."""
 
 import contextlib
+import os
 import random
 import signal
 import subprocess

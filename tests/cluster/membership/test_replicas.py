@@ -132,6 +132,8 @@ def test_default_quorums_follow_and_others_stay():
         last.start()
         cluster.wait_ready()
         assert quorums(last) == raised
+        shown = [last.ask("CONFIG", "GET", name)[1] for name in ("replicas", "read-quorum", "write-quorum")]
+        assert shown == [b"5", b"3", b"3"], shown
         change_replicas(cluster.nodes, 3)
         wait_until(lambda: all(quorums(node) == before for node in cluster.nodes), "the quorums are lowered")
 
