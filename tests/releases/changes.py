@@ -23,6 +23,13 @@ OF_INVENTORY = [
     Change(FROM_0_6, "the fields that described the collections of 0.2.0 are gone",
            "^INFO gramme_(large_(commands|elements|clearing|floors|orders(_built|_bytes)?)"
            "|collections_convert(ing|ed))$", new="^None$"),
+    Change(FROM_0_6, "GRAMME.KEYSPACES takes WITHDEFAULTS", r"^COMMAND gramme\.keyspaces$",
+           check=lambda old, new: new == [-1, *old[1:]]),
+    Change(FROM_0_6, "a joining node first asks for a challenge", r"^COMMAND gramme\.members\|seek$",
+           check=lambda old, new: new == [-2, *old[1:]]),
+    Change(FROM_0_6, "the tables of a new cluster grow", "^CONFIG dynamodb-tables-grow$", old="no", new="yes"),
+    Change(FROM_0_6, "a node that has had data stops if it finds none", "^CONFIG empty-folder$", old="refill",
+           new="auto"),
 ]
 
 OF_SENTINEL = []
