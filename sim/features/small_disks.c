@@ -309,9 +309,6 @@ static void configure(struct feature_run *run, void *state) {
         bulk->primary_read_quorum = bulk->primary_write_quorum = 0;
     }
     keyspace_make_linearizable(feature_run_add_keyspace(run, VIEW("ledger:")));
-    if (run->options->has_regions) {
-        run->cluster_options.deadline_ms = 1000; /* the default; a shorter one leaves no time for a trip to the home */
-    }
     disks->run = run;
     /* The checkers of other features expect no flush, and share_fits() knows only this one's keys. */
     disks->remedy = (enum remedy)(run->options->seed % (run->feature_count > 1 ? REMEDY_FLUSH : REMEDIES));

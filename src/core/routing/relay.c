@@ -500,6 +500,27 @@ static bool takes_back_transaction(struct shard *shard, struct relay *relay, con
     return true;
 }
 
+/* The deadline allows for one round trip to another region, but the search for the coordinator can take more: one to
+ * each replica before an election, and one to each after it. A replica's refusal therefore gives its round trip back,
+ * within the limit of a request (links/progress.h). Two deadlines of that limit remain for an inquiry. */
+static void relay_allow_for_redirect(const struct shard *shard, struct relay *relay, const struct result *result) {
+    const bool is_redirect = result->reason == REASON_NOT_LEADER || reason_is_of_attempt(result->reason) ||
+                             result->reason == REASON_DISK_FULL || result->reason == REASON_STORE_FAILED;
+    const uint64_t trip_ms =
+        is_redirect ? region_round_trip_ms(shard, region_serving(relay->ring), relay->partition) : 0;
+    struct operation *operation = &relay->operation;
+    if (trip_ms == 0) {
+        return;
+    }
+    operation->first_try = operation->first_try.ns != 0 ? operation->first_try : relay->began;
+    const uint64_t trips_ms =
+        min_u64((2 * ring_replica_count(relay->ring) + 1) * trip_ms,
+                max_u64((DEADLINES_MOST - 3) * (uint64_t)shard->options.deadline_ms, DISTANCE_LIMIT_MIN_MS));
+    const struct instant limit =
+        instant_after_ms(operation->first_try, operation->deadline_ms + progress_pace_ms(relay->bytes.size) + trips_ms);
+    relay->deadline.ns = max_u64(relay->deadline.ns, min_u64(instant_after_ms(relay->deadline, trip_ms).ns, limit.ns));
+}
+
 void router_on_result(struct shard *shard, const struct source *source, struct view body, struct view tagged) {
     struct message_result message;
     if (!message_decode_result(body, &message)) {
@@ -524,6 +545,9 @@ void router_on_result(struct shard *shard, const struct source *source, struct v
     struct relay *relay = relay_find(shard, message.request);
     if (relay == NULL || relay->by_mail != (peer == NULL)) {
         return;
+    }
+    if (!relay->by_mail) {
+        relay_allow_for_redirect(shard, relay, &message.result);
     }
     if (relay->is_leased) {
         relay_take_leased_result(shard, relay, source->lane->peer->member, &message.result);
