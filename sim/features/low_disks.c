@@ -21,7 +21,7 @@ static void toggle(struct world *world, struct world_event *event) {
         for (uint32_t i = 0; i < cluster->options.node_count; i++) {
             node_force_room(&cluster->nodes[i], rng_below(&disks->rng, 3) == 0 ? UINT64_MAX : bytes);
         }
-        disks->are_low = disks->has_struck = true;
+        disks->are_low = true;
     }
     world_schedule(world, event, rng_between(&disks->rng, 1, disks->are_low ? LOW_MS_MAX : AMPLE_MS_MAX) * NS_PER_MS);
 }

@@ -10,7 +10,6 @@ struct low_disks {
     struct rng rng;
     struct world_event next;
     bool are_low; /* about two in three, since a minority stops no copy */
-    bool has_struck;
 };
 
 /* Starts for half of all seeds, and returns whether it has. */

@@ -418,7 +418,7 @@ static const struct expected_error {
  * before the news of the loss has read an unchecked source, and is discarded. */
 static bool may_be_discarded(const struct keeper *keeper) {
     const struct feature_run *run = keeper->ledger->run;
-    const bool has_lacked_space = run->nemesis.fired[FAULT_FULL_DISK] > 0 || run->low_disks.has_struck;
+    const bool has_lacked_space = run->nemesis.fired[FAULT_FULL_DISK] > 0 || run->cluster.has_had_low_disk;
     const bool follows_loss = keeper->ledger->loss_stage == LOSS_IS_OVER;
     return ((has_lacked_space || follows_loss) && !keeper->is_restore_acknowledged) ||
            (follows_loss && keeper->known_loss_ms < loss_news_of(&run->cluster).latest_ms) ||

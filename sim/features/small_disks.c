@@ -321,7 +321,6 @@ static void start_filling(struct world *world, struct world_event *event) {
     struct feature_run *run = disks->run;
     const bool are_equal = rng_chance(&run->rng, HALF);
     world_cancel(world, event);
-    run->low_disks.has_struck = true; /* copies may now be cancelled for lack of space */
     for (struct node *node = run->cluster.nodes; node < run->cluster.nodes + run->cluster.options.node_count; node++) {
         const uint64_t bytes = are_equal ? DISK_BYTES_MIN : rng_between(&run->rng, DISK_BYTES_MIN, DISK_BYTES_MAX);
         node_set_disk_size(node, bytes + (run->feature_count > 1 ? 3 * memory_leaf_bytes(node->leaf) : 0));

@@ -169,6 +169,7 @@ struct cluster {
     bool has_upgrade;        /* a node speaks the next protocol from its time `upgraded` on */
     bool mixes_protocols;    /* nodes are upgraded and downgraded as they start */
     bool has_had_far_clock;  /* see clocks_in_use() */
+    bool has_had_low_disk;   /* a shard has been told that copies have no room */
     bool trusts_own_clocks;  /* see struct shard_options */
     bool reconfigures;       /* nodes start with any number of shards, and members change their zones */
     uint32_t replicas_min;   /* the operator switches N between these two, and keeps this many members */

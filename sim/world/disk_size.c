@@ -24,10 +24,12 @@ void node_measure_disk(struct node *node) {
                     (int)space->level, (unsigned long long)space->free_bytes, (unsigned long long)space->total_bytes);
     }
     for (uint32_t index = 0; node->is_up && index < node->shard_count; index++) {
-        shard_disk_space(node->shards[index].shard,
-                         node->has_forced_room && space->level == SPACE_AMPLE
-                             ? with_forced_room(node)
-                             : store_space_after_backlog(node->shards[index].store, *space, node->shard_count));
+        const struct disk_space reported =
+            node->has_forced_room && space->level == SPACE_AMPLE
+                ? with_forced_room(node)
+                : store_space_after_backlog(node->shards[index].store, *space, node->shard_count);
+        node->cluster->has_had_low_disk |= disk_space_until(&reported, SPACE_LOW) == 0;
+        shard_disk_space(node->shards[index].shard, reported);
     }
 }
 
