@@ -1,18 +1,41 @@
 #include "members/keyspace_switch.h"
 
 #include "links/lane.h"
+#include "links/member_space.h"
 #include "members/advance.h"
 #include "members/everyone.h"
 #include "members/keyspaces.h"
+#include "ring/database.h"
 #include "shared/shard_state.h"
 
 enum { SWITCH_MS_MAX = 60000, SLOW_SWITCH_MS = 10000 };
 
-const char *keyspace_switch_problem(const struct shard *shard) {
-    return ring_phase(shard->ring) == RING_REST && advance_is_over(shard)
-               ? NULL
-               : "BUSY a keyspace cannot change its consistency or its home during a membership change; nothing was "
-                 "done. Retry when that has finished";
+static bool membership_is_at_rest(const struct shard *shard) {
+    return ring_phase(shard->ring) == RING_REST && advance_is_over(shard);
+}
+
+static bool has_full_member(const struct shard *shard) {
+    for (struct member_index member = {0}; member.value < ring_member_count(shard->ring); member.value++) {
+        if (ring_is_awaited(shard->ring, member) && member_space_level(shard, member) >= SPACE_FULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A full disk may never take what its replica lacks, and the keys could not even be deleted while the switch waits for
+ * that. The creation of the tables' keyspace may wait, because it stops no client. */
+const char *keyspace_switch_problem(const struct shard *shard, struct view prefix) {
+    const bool creates_tables = key_is_internal(prefix) &&
+                                !key_is_internal(keyspace_prefix(keyspace_of_name(shard->options.keyspaces, prefix)));
+    if (!membership_is_at_rest(shard)) {
+        return "BUSY a keyspace cannot change its consistency or its home during a membership change; nothing was "
+               "done. Retry when that has finished";
+    }
+    return has_full_member(shard) && !creates_tables
+               ? "BUSY a keyspace cannot change its consistency or its home while a member's disk is full; nothing "
+                 "was done. Free space on the member that 'gramme cluster check' names, and retry"
+               : NULL;
 }
 
 static void begin_asking(struct shard *shard) {
@@ -111,7 +134,7 @@ static bool has_switching_keyspace(const struct keyspace_table *table) {
 
 static bool may_resume(const struct shard *shard) {
     return shard_is_first(shard) && member_index_equal(keyspaces_leader(shard), shard->self) && !shard->is_leaving &&
-           !keyspace_switch_is_running(shard) && keyspace_switch_problem(shard) == NULL;
+           !keyspace_switch_is_running(shard) && membership_is_at_rest(shard);
 }
 
 /* The steps cover all keys, so they finish the switches of all keyspaces at once. */

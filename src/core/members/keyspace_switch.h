@@ -32,8 +32,8 @@ struct keyspace_switch {
     struct keyspace_table *final_table; /* its version is that of the switching table, until the last step */
 };
 
-/* NULL, or the whole error if the cluster cannot begin a switch now. */
-const char *keyspace_switch_problem(const struct shard *shard);
+/* NULL, or the whole error if the cluster cannot begin a switch of that keyspace now. */
+const char *keyspace_switch_problem(const struct shard *shard, struct view prefix);
 /* Call it after everyone_begin(). */
 void keyspace_switch_begin(struct shard *shard, const struct keyspace_table *during,
                            const struct keyspace_table *final_table);

@@ -218,7 +218,7 @@ void keyspaces_begin(struct shard *shard, const struct operation *operation, con
     struct keyspace_table *during = ARENA_ARRAY(&shard->scratch, struct keyspace_table, 1);
     const bool is_switch = problem == NULL && keyspace_table_plan_switch(shard->options.keyspaces, &table,
                                                                          keyspace_prefix(&change.keyspace), during);
-    problem = is_switch ? keyspace_switch_problem(shard) : problem;
+    problem = is_switch ? keyspace_switch_problem(shard, keyspace_prefix(&change.keyspace)) : problem;
     if (problem != NULL) {
         origin_answer_outcome(shard, origin, OUTCOME_REFUSED, problem);
         return;
