@@ -96,7 +96,8 @@ static bool check_region(struct api_call *call, struct view name) {
 }
 
 /* A request that names its own region wants a replica there, beside the table in the home. A region that has lost its
- * replica must not take the table over from the home. */
+ * replica must not take the table over from the home. Returns an empty name if the table has been deleted in the home,
+ * because no other region has asked for a replica. */
 static struct view first_region(const struct api_call *call, const struct table *original, struct view added) {
     const struct shard *core = core_of(call);
     const bool is_signed =
@@ -104,7 +105,10 @@ static struct view first_region(const struct api_call *call, const struct table 
     const struct view own = is_signed ? call->request.region : local_region(core);
     const bool is_first = !view_equal(own, added) && ring_has_serving_region(core_cluster(core).ring, own) &&
                           original_belongs_to(core, original, own);
-    return is_first ? own : original_owner(core, original);
+    if (is_first) {
+        return own;
+    }
+    return original_belongs_to(core, original, catalogue_home(core)) ? catalogue_home(core) : VIEW("");
 }
 
 static void add_region(struct api_call *call, struct table *original, struct view region) {
@@ -122,9 +126,10 @@ static void add_region(struct api_call *call, struct table *original, struct vie
                         FORMAT(call->arena, "A replica of the table % already exists in %", original->name, region));
         return;
     }
-    if (!table_is_global(original) && !view_equal(first, region)) {
+    const bool needs_first = !table_is_global(original) && first.size > 0;
+    if (needs_first && !view_equal(first, region)) {
         original_add_region(core_of(call), original, first, call->arena);
-    } else if (!table_is_global(original) && departures_find(original->departures, region) == DEPARTURE_NONE) {
+    } else if (needs_first && departures_find(original->departures, region) == DEPARTURE_NONE) {
         (void)api_check(call, FORMAT(call->arena, "The table % already has a replica in %", original->name, region));
         return;
     }
