@@ -46,9 +46,10 @@ def restore_held(cluster, path, text, *flags, occurrence=1):
         assert not remaining, f"the restore has ended before it sent {text}"
         return None
 
-    def go_on():
-        receiver.sendall(held)
+    def go_on(replacement=text, code=0):
+        receiver.sendall(held.replace(text, replacement))
         relay(0)
+        assert process.returncode == code
         return json.loads(process.stdout.read())
 
     with contextlib.ExitStack() as stack:
@@ -107,6 +108,16 @@ def test_a_kept_collection_is_named_only_if_it_lacks_elements():
         assert not restore(old, folder, "--accept-missing")["complete"]
         run(old.nodes[0], [["ACL", "SETUSER", "default", "-smismember"]])
         assert named(restore(old, folder, "--prefix", "small:set"), "notes") == {"unchecked-collections": ["small:set"]}
+
+
+def test_a_kept_collection_that_cannot_be_read_is_named():
+    with Folder() as folder, Cluster(1, settings=ALONE) as cluster:
+        run(cluster.nodes[0], [["SADD", "set", "a"]])
+        collect(cluster, folder)
+        with restore_held(cluster, folder, b"SMISMEMBER") as go_on:
+            result = go_on(b"NO_COMMAND", code=1)  # any error that is not temporary
+        assert named(result) == {"unchecked-collections": ["set"]} and not result["complete"]
+        assert restore(cluster, folder)["complete"]
 
 
 def test_a_kept_table_is_named_only_if_it_lacks_items():
