@@ -31,25 +31,25 @@ static bool hides(const struct route *route, const struct table *table) {
            table_is_hidden_from(route->task->scheduler->core, table, route->signed_region);
 }
 
-/* Returns NULL if the request must wait. A damaged replica serves only if all are damaged, because an update of an item
- * that it has lost would win everywhere. */
+/* Whether the replica serves, or its clients wait for the end of a switch. */
+static bool has_clients(const struct table_replica *member) {
+    return member != NULL && (member->phase == REPLICA_ACTIVE || member->phase == REPLICA_SWITCHING ||
+                              (member->phase == REPLICA_LEAVING && member->has_served));
+}
+
+/* Returns NULL if the request must wait. Clients that have fallen back to a replica wait for its switches as its own
+ * clients do, or they could miss their last writes. A damaged replica serves only if all are damaged, because an update
+ * of an item that it has lost would win everywhere. */
 static struct table_replica *choose(const struct route *route, const struct replica_set *set) {
-    struct table_replica *addressed = route_addressed(route->task->scheduler->core, set, route->signed_region);
-    if (addressed->phase == REPLICA_ACTIVE) {
-        return addressed;
+    const struct shard *core = route->task->scheduler->core;
+    struct table_replica *addressed = route_addressed(core, set, route->signed_region);
+    /* The request would have gone to this node's region before its own region was listed. */
+    struct table_replica *chosen = has_clients(addressed) ? addressed : replica_set_listed(set, local_region(core));
+    for (uint32_t place = 0; place < set->count && !has_clients(chosen); place++) {
+        chosen = &set->members[place];
     }
-    if (addressed->phase == REPLICA_SWITCHING || (addressed->phase == REPLICA_LEAVING && addressed->has_served)) {
-        return NULL;
-    }
-    /* The request would have gone there before its own region was listed. */
-    struct table_replica *local = replica_set_listed(set, local_region(route->task->scheduler->core));
-    if (local != NULL && local->phase == REPLICA_ACTIVE) {
-        return local;
-    }
-    for (struct table_replica *member = set->members; member < set->members + set->count; member++) {
-        if (member->phase == REPLICA_ACTIVE || (member == set->members && member->phase == REPLICA_SWITCHING)) {
-            return member->phase == REPLICA_ACTIVE ? member : NULL;
-        }
+    if (has_clients(chosen)) {
+        return chosen->phase == REPLICA_ACTIVE ? chosen : NULL;
     }
     return addressed->has_served && addressed->phase == REPLICA_JOINING ? addressed : &set->members[0];
 }
@@ -100,7 +100,8 @@ static struct table *find_by_copy(struct route *route, struct view name) {
     }
     struct task *task = route->task;
     const struct instant until = task->until;
-    task->until = region_is_reachable(core, VIEW("")) ? task_moment(task).now : until; /* the home can be asked too */
+    const bool reaches_home = region_is_reachable(core, VIEW(""));
+    task->until = reaches_home ? task_moment(task).now : until; /* the home can be asked too */
     const struct table *copy = catalogue_read_copy(task, name);
     route->is_hidden = hides(route, copy);
     const struct table_replica *member = copy != NULL && table_is_global(copy) && !route->is_hidden
@@ -108,7 +109,8 @@ static struct table *find_by_copy(struct route *route, struct view name) {
                                              : NULL;
     struct table *table = NULL;
     task->until = until;
-    if (member != NULL && member->region.size > 0) {
+    /* Waiting for an unreachable replica would use up the time of a request that belongs to another one. */
+    if (member != NULL && member->region.size > 0 && (!reaches_home || region_is_reachable(core, member->region))) {
         (void)read_replica(route, copy, member, &table);
     }
     return table;
