@@ -426,10 +426,27 @@ bool nemesis_pause(struct nemesis *nemesis, struct node *node, uint64_t pause_ms
     return true;
 }
 
+void nemesis_cut_link(struct nemesis *nemesis, const struct node *from, const struct node *to) {
+    struct network *network = &nemesis->cluster->network;
+    const bool is_one_way = rng_chance(&nemesis->rng, 500000);
+    const bool resets = rng_chance(&nemesis->rng, 300000);
+    world_trace(nemesis->world, "the link from node %u to node %u is cut%s%s", from->index, to->index,
+                is_one_way ? ", one way" : "", resets ? ", with resets" : "");
+    network_cut_link(network, from->index, to->index, resets);
+    if (!is_one_way) {
+        network_cut_link(network, to->index, from->index, resets);
+    }
+}
+
 static void part_or_heal(struct nemesis *nemesis) {
     if (rng_chance(&nemesis->rng, 400000)) {
         memset(nemesis->cluster->network.cut, 0, sizeof(nemesis->cluster->network.cut));
         world_trace(nemesis->world, "the network is whole again");
+    } else if (rng_chance(&nemesis->rng, 400000)) {
+        const struct node *from = some_node(nemesis);
+        const uint32_t count = nemesis->cluster->node_count;
+        const uint64_t to = from->index + 1 + rng_below(&nemesis->rng, count > 1 ? count - 1 : 1);
+        nemesis_cut_link(nemesis, from, &nemesis->cluster->nodes[to % count]);
     } else {
         partition(nemesis);
     }

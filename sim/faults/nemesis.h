@@ -10,7 +10,7 @@ enum fault_class {
     FAULT_LOSS,      /* frames lost, doubled, overtaken */
     FAULT_PIECES,    /* streams in pieces, connections that break */
     FAULT_SLOW,      /* long tails, one slow node */
-    FAULT_PARTITION, /* symmetric, one-way, isolating one or halving the cluster */
+    FAULT_PARTITION, /* symmetric, one-way, isolating one or halving the cluster; or single links */
     FAULT_CRASH,     /* with loss of unsynced writes */
     FAULT_CRASH_ALL, /* every node at once */
     FAULT_STOP,      /* clean restarts, most of them of nodes that take their leave first */
@@ -112,6 +112,8 @@ bool nemesis_pause(struct nemesis *nemesis, struct node *node, uint64_t pause_ms
 /* With these two the node becomes the victim if there is none yet. They do nothing to any other node. */
 bool nemesis_wipe(struct nemesis *nemesis, struct node *node);
 bool nemesis_damage_redo_records(struct nemesis *nemesis, struct node *node);
+/* Cuts that direction, and perhaps the other too. Packets are dropped, or answered with resets. */
+void nemesis_cut_link(struct nemesis *nemesis, const struct node *from, const struct node *to);
 /* Stops the node cleanly, and starts it again a little later. Returns false if it is down, paused or stopping. */
 bool nemesis_restart(struct nemesis *nemesis, struct node *node);
 /* No more faults, everything mended, every node up. */

@@ -2,12 +2,14 @@
  * the way, and have no excuses. After the usual faults have healed, a run has three episodes:
  *
  * 1. One machine goes bad and returns, several times. The clients of the other nodes must get no error, and each of
- *    their writes must count once (G32, G35, bystanders.h).
+ *    their writes must count once (G32, G35, bystanders.h). Then one link is cut and heals, and that holds for the
+ *    clients of all nodes.
  * 2. Several machines go bad. A node whose clients keep failing must have a critical finding, and must name a bad
  *    machine or its own lack of a quorum (G33).
  * 3. All clocks jump, and are corrected. No request may fail afterwards, and TTLs must work again (timed_keys.h). */
 #include "admin/findings.h"
 #include "links/lane.h"
+#include "links/path.h"
 #include "shared/shard_state.h"
 #include "sim/features/bystanders.h"
 #include "sim/features/probes.h"
@@ -270,6 +272,40 @@ static void break_and_repair_one(struct machines *machines, enum defect defect, 
     pass_s(machines, SETTLING_S);
 }
 
+static bool is_relayed(const struct node *from, const struct node *to) {
+    const struct shard *shard = from->shards[0].shard;
+    struct member_index member;
+    struct member_index relay;
+    return ring_find_member(shard->ring, to->id, &member) && peer_find_relay(shard, member, &relay);
+}
+
+static void cut_and_heal_one_link(struct machines *machines) {
+    struct feature_run *run = machines->run;
+    const uint64_t first = rng_below(&run->rng, machines->count);
+    const struct machine *from = &machines->of[first];
+    const struct machine *to = &machines->of[(first + 1 + rng_below(&run->rng, machines->count - 1)) % machines->count];
+    struct bystanders *bystanders = bystanders_start(run, NULL, OUTAGES);
+    bystanders_set_think_ms(bystanders, BUSY_THINK_MS);
+    pass_some_ms(run, 30, 80);
+    feature_run_describe(run, " %u-%u:cut", from->node->index, to->node->index);
+    nemesis_cut_link(&run->nemesis, from->node, to->node);
+    pass_some_ms(run, 10, 20);
+    bystanders_set_think_ms(bystanders, CALM_THINK_MS);
+    pass_some_ms(run, 1000, OUTAGE_MS_MAX);
+    if (!is_relayed(from->node, to->node) || !is_relayed(to->node, from->node)) {
+        fail(machines, "G35: no third node relays around a cut link", from);
+    }
+    repair_all(machines);
+    for (uint32_t waited_s = 0; is_relayed(from->node, to->node) && !run->world.failed; waited_s++) {
+        if (waited_s == PATH_HOLD_MS_MAX / 1000) {
+            fail(machines, "liveness: a link that has healed stays unused", from);
+        }
+        pass_s(machines, 1);
+    }
+    bystanders_limit_waits(bystanders, AFTER_FAILURE_MS);
+    bystanders_finish(bystanders);
+}
+
 /* The probes rest meanwhile, which saves most of the run's time. */
 static void run_outages(struct machines *machines) {
     struct feature_run *run = machines->run;
@@ -278,6 +314,9 @@ static void run_outages(struct machines *machines) {
     }
     for (uint32_t i = 0; i < OUTAGES && !run->world.failed; i++) {
         break_and_repair_one(machines, (enum defect)((i == 0 ? run->options->seed : rng_next(&run->rng)) % DEFECTS), i);
+    }
+    if (machines->count >= 3 && !run->world.failed) {
+        cut_and_heal_one_link(machines);
     }
     for (uint32_t i = 0; i < machines->count; i++) {
         probe_start(&machines->of[i].probe, run, machines->of[i].node);

@@ -9,7 +9,8 @@
 
 struct bystanders;
 
-/* Needs the keyspaces and the table of probes.h. `number` keeps the keys of different calls apart. */
+/* Needs the keyspaces and the table of probes.h. `number` keeps the keys of different calls apart. Without a
+ * `victim`, all clients are bystanders. */
 struct bystanders *bystanders_start(struct feature_run *run, struct node *victim, uint32_t number);
 /* The mean time between a reply and the client's next request is half of this. */
 void bystanders_set_think_ms(struct bystanders *bystanders, uint32_t think_ms);

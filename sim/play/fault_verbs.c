@@ -177,10 +177,12 @@ static void set_memory(struct player *player, struct view *line) {
 
 /* ---- the network ---- */
 
-static void cut_between(struct player *player, uint32_t senders, uint32_t receivers) {
+static void cut_between(struct player *player, uint32_t senders, uint32_t receivers, bool resets) {
     for (uint32_t from = 0; from < SIM_NODES_MOST; from++) {
         for (uint32_t to = 0; to < SIM_NODES_MOST; to++) {
-            player->cluster.network.cut[from][to] |= (senders >> from & receivers >> to & 1) != 0;
+            if ((senders >> from & receivers >> to & 1) != 0) {
+                network_cut_link(&player->cluster.network, from, to, resets);
+            }
         }
     }
 }
@@ -189,15 +191,20 @@ static void split(struct player *player, struct view *line) {
     uint32_t earlier = play_take_nodes(player, line, "|");
     do {
         const uint32_t side = play_take_nodes(player, line, "|");
-        cut_between(player, earlier, side);
-        cut_between(player, side, earlier);
+        cut_between(player, earlier, side, false);
+        cut_between(player, side, earlier, false);
         earlier |= side;
     } while (line->size > 0);
 }
 
 static void block(struct player *player, struct view *line) {
     const uint32_t senders = play_take_nodes(player, line, ">");
-    cut_between(player, senders, play_take_nodes(player, line, ">"));
+    cut_between(player, senders, play_take_nodes(player, line, ">"), false);
+}
+
+static void reset(struct player *player, struct view *line) {
+    const uint32_t senders = play_take_nodes(player, line, ">");
+    cut_between(player, senders, play_take_nodes(player, line, ">"), true);
 }
 
 static void delay(struct player *player, struct view *line) {
@@ -311,6 +318,7 @@ const struct verb play_fault_verbs[] = {
     {"memory", .run = set_memory},
     {"split", .run = split},
     {"block", .run = block},
+    {"reset", .run = reset},
     {"delay", .run = delay},
     {"bandwidth", .run = set_bandwidth},
     {"cpu-slowdown", .run = set_cpu_slowdown},

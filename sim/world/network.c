@@ -4,6 +4,7 @@
 #include "sim/regions/regional_keys.h"
 #include "wire/frame.h"
 #include "wire/region_message.h"
+#include "wire/tunnel_message.h"
 
 /* HELLO, PROOF and STATE. Random faults spare them, because a handshake repeats nothing. */
 enum { HANDSHAKE_MESSAGES = 3 };
@@ -28,6 +29,7 @@ struct connection {
     uint64_t dials_ns;
     uint32_t deliveries; /* under way */
     bool is_open;
+    bool is_reset;                  /* its bytes are lost, and its end passes any cut */
     bool is_over;                   /* freed when nothing is under way */
     uint32_t handshake_messages[2]; /* [sender] */
 };
@@ -83,6 +85,10 @@ static const struct region_link *link_between(const struct network *network, uin
 
 static bool is_blocked(const struct network *network, uint32_t from, uint32_t to) {
     return network->cut[from][to] || link_between(network, from, to)->is_down;
+}
+
+static bool is_resetting(const struct network *network, uint32_t from, uint32_t to) {
+    return network->cut[from][to] && network->resets[from][to];
 }
 
 static enum message_fate fate_of(const struct connection *connection, uint32_t to, struct view message) {
@@ -168,6 +174,8 @@ static struct delivery *first_in_order(struct world *world, struct delivery *del
     return first;
 }
 
+static void connection_break(struct network *network, struct connection *connection);
+
 static void deliver(struct world *world, struct world_event *event) {
     struct delivery *delivery = first_in_order(world, CONTAINER_OF(event, struct delivery, event));
     struct connection *connection = delivery->connection;
@@ -175,7 +183,15 @@ static void deliver(struct world *world, struct world_event *event) {
     struct endpoint *end = &connection->ends[delivery->to];
     uint32_t from = connection->nodes[1 - delivery->to];
     uint32_t to = connection->nodes[delivery->to];
-    if (is_blocked(network, from, to) || (end->node != NULL && end->node->is_paused)) {
+    if (is_resetting(network, from, to) && !connection->is_reset) {
+        connection->is_reset = true;
+        connection_break(network, connection);
+    }
+    if (connection->is_reset && delivery->kind == DELIVERY_BYTES) {
+        delivery_free(network, delivery);
+        return;
+    }
+    if ((is_blocked(network, from, to) && !connection->is_reset) || (end->node != NULL && end->node->is_paused)) {
         wait_for_passage(network, end, &delivery->event);
         return;
     }
@@ -267,6 +283,12 @@ static struct delivery *send_delivery(struct network *network, struct connection
     return delivery;
 }
 
+static void connection_break(struct network *network, struct connection *connection) {
+    send_delivery(network, connection, 0, DELIVERY_END, (struct view){0}, true);
+    send_delivery(network, connection, 1, DELIVERY_END, (struct view){0}, true);
+    connection->is_open = false;
+}
+
 /* ---- sending ---- */
 
 /* A message can take seconds on a narrow link. As with TCP, the receiver gets its packets meanwhile, and so does not
@@ -336,19 +358,20 @@ static void send_frames(struct network *network, struct connection *connection, 
         bytes = view_slice(bytes, size, bytes.size - size);
         const bool is_handshake = connection->handshake_messages[1 - to] < HANDSHAKE_MESSAGES;
         connection->handshake_messages[1 - to] += is_handshake ? 1 : 0;
+        const bool is_spared = is_handshake || message.data[4] == MESSAGE_TUNNEL; /* a tunnel needs a real stream */
         const enum message_fate fate = fate_of(connection, to, message);
-        if (fate == FATE_DROPPED || (!is_handshake && rng_chance(&network->rng, faults->loss_per_million))) {
+        if (fate == FATE_DROPPED || (!is_spared && rng_chance(&network->rng, faults->loss_per_million))) {
             network->lost++;
             continue;
         }
-        send_bytes(network, connection, to, message, is_handshake || (!faults->overtakes && fate != FATE_HELD));
+        send_bytes(network, connection, to, message, is_spared || (!faults->overtakes && fate != FATE_HELD));
         const bool is_shipment = message.data[4] == MESSAGE_SHIPMENT || message.data[4] == MESSAGE_PIECES;
         if (is_shipment && rng_chance(&network->rng, faults->late_per_million)) {
             send_late(network, connection, to, message);
         }
         /* A link is TCP and doubles nothing; the protocol bears doubles all the same, but of an operation that is
          * forwarded: doing that twice is two operations. */
-        bool may_double = !is_handshake && message.data[4] != MESSAGE_OPERATION;
+        bool may_double = !is_spared && message.data[4] != MESSAGE_OPERATION;
         if (may_double && (fate == FATE_DUPLICATED || rng_chance(&network->rng, faults->duplicate_per_million))) {
             network->doubled++;
             send_bytes(network, connection, to, message, !faults->overtakes);
@@ -378,9 +401,7 @@ void network_send(struct network *network, struct connection *connection, bool f
         send_frames(network, connection, to, bytes);
     }
     if (rng_chance(&network->rng, faults->break_per_million)) {
-        send_delivery(network, connection, 0, DELIVERY_END, (struct view){0}, true);
-        send_delivery(network, connection, 1, DELIVERY_END, (struct view){0}, true);
-        connection->is_open = false;
+        connection_break(network, connection);
     }
 }
 
@@ -409,7 +430,8 @@ static void connect_now(struct world *world, struct world_event *event) {
         world_schedule(world, event, 50 * NS_PER_MS);
         return;
     }
-    if (is_cut && world->now.ns - connection->dials_ns < 2 * NS_PER_S) {
+    if (is_cut && !is_resetting(network, connection->nodes[0], connection->nodes[1]) &&
+        world->now.ns - connection->dials_ns < 2 * NS_PER_S) {
         world_schedule(world, event, 100 * NS_PER_MS); /* a SYN without an answer */
         return;
     }
@@ -463,10 +485,17 @@ void network_drop_node(struct network *network, uint32_t node) {
 
 void network_cut(struct network *network, uint32_t from, uint32_t to, bool is_cut) {
     network->cut[from][to] = is_cut;
+    network->resets[from][to] = false;
+}
+
+void network_cut_link(struct network *network, uint32_t from, uint32_t to, bool resets) {
+    network->cut[from][to] = true;
+    network->resets[from][to] = resets;
 }
 
 void network_heal(struct network *network) {
     memset(network->cut, 0, sizeof(network->cut));
+    memset(network->resets, 0, sizeof(network->resets));
     memset(network->slow_ns, 0, sizeof(network->slow_ns));
     network->rule_count = 0;
     network->faults.tail_per_million = 0;

@@ -53,6 +53,7 @@ struct network {
     struct rng rng;
     struct network_faults faults;
     bool cut[SIM_PLACES][SIM_PLACES];                                   /* [from][to]: nothing passes; streams wait */
+    bool resets[SIM_PLACES][SIM_PLACES];                                /* a cut resets streams, and refuses dials */
     uint64_t slow_ns[SIM_PLACES][SIM_PLACES];                           /* added to each delivery */
     uint64_t sends_until_ns[SIM_PLACES], receives_until_ns[SIM_PLACES]; /* for a node with narrow links */
     uint64_t longest_queue_ns[SIM_PLACES];                              /* that its narrow links have had */
@@ -87,6 +88,8 @@ void network_close(struct network *network, struct connection *connection, bool 
 void network_drop_node(struct network *network, uint32_t node);
 /* Cuts or mends; what waits behind a cut is delivered when it is mended. */
 void network_cut(struct network *network, uint32_t from, uint32_t to, bool is_cut);
+/* Cuts one direction. With `resets`, it is as if a firewall answered every packet with a reset. */
+void network_cut_link(struct network *network, uint32_t from, uint32_t to, bool resets);
 void network_heal(struct network *network);
 
 #endif

@@ -8,7 +8,9 @@
 #include "links/keepalive.h"
 #include "links/lane.h"
 #include "links/leaving.h"
+#include "links/path.h"
 #include "links/progress.h"
+#include "links/tunnel.h"
 #include "members/cluster_version.h"
 #include "members/council.h"
 #include "members/entry_node.h"
@@ -127,13 +129,7 @@ static void link_join_lane(struct shard *shard, struct link *link, struct peer *
         link_send_state(shard, link, peer);
         return;
     }
-    if (lane->link != NULL) {
-        /* The dialer dialed again, so it has given the old link up, whether or not we have noticed. */
-        struct link *old = lane->link;
-        link_abandon(shard, old, "replaced by a newer connection");
-    }
-    lane->link = link;
-    link->lane = lane;
+    path_adopt(shard, lane, link); /* the dialer has given the old link up, whether or not we have noticed */
     link_send_state(shard, link, peer);
 }
 
@@ -144,10 +140,8 @@ static void link_come_up(struct shard *shard, struct link *link) {
     lanes_note_return(shard);
     link->state = LINK_UP;
     lane->generation++;
-    lane->backoff_ms = REDIAL_LEAST_MS;
-    lane->dials = 0;
-    timers_cancel(&shard->timers, &lane->redial.timer);
     shard_trace_peer(shard, TRACE_LINK_UP, lane->peer->member, lane->is_bulk ? "bulk" : "small");
+    path_on_link_up(shard, lane);
     cluster_version_on_link_up(shard, link);
     if (!lane->is_bulk) {
         link_wake(shard, link);
@@ -267,6 +261,27 @@ static void link_trade_tables(struct shard *shard, struct link *link, const stru
 }
 
 /* False when the link is gone. */
+static bool link_fill_lane(struct shard *shard, struct link *link, struct peer *peer,
+                           const struct message_hello *hello) {
+    if (link->lane == NULL) {
+        link_join_lane(shard, link, peer, hello);
+        if (link->lane == NULL) {
+            return true; /* refused politely; the dialer closes it */
+        }
+    } else if (link->lane->peer != peer || link->lane->peer_shard != hello->shard_index || !link->lane->dialed_here) {
+        link_abandon(shard, link, "the wrong shard answered the handshake");
+        return false;
+    } else {
+        path_adopt(shard, link->lane, link);
+    }
+    link->membership = hello->membership;
+    roster_tell_link(shard, link);
+    link_trade_tables(shard, link, hello);
+    link_go_on(shard, link);
+    return true;
+}
+
+/* False when the link is gone. */
 static bool link_greet(struct shard *shard, struct link *link, const struct message_hello *hello) {
     struct member_index member = shard->self;
     struct member_index known;
@@ -321,20 +336,7 @@ static bool link_greet(struct shard *shard, struct link *link, const struct mess
         peer->shard_count = hello->shard_count;
         peer_want_lanes(shard, peer);
     }
-    if (link->lane == NULL) {
-        link_join_lane(shard, link, peer, hello);
-        if (link->lane == NULL) {
-            return true; /* refused politely; the dialer closes it */
-        }
-    } else if (link->lane->peer != peer || link->lane->peer_shard != hello->shard_index || !link->lane->dialed_here) {
-        link_abandon(shard, link, "the wrong shard answered the handshake");
-        return false;
-    }
-    link->membership = hello->membership;
-    roster_tell_link(shard, link);
-    link_trade_tables(shard, link, hello);
-    link_go_on(shard, link);
-    return true;
+    return link_fill_lane(shard, link, peer, hello);
 }
 
 /* The table that was announced, or a link that has lost its way. */
@@ -368,7 +370,7 @@ static bool link_take_membership(struct shard *shard, struct link *link, const s
         return true; /* whose it is stands in the log that follows */
     }
     bool is_taken = frame->kind == MESSAGE_MEMBERSHIP && roster_take(shard, frame->body) != ROSTER_REFUSED;
-    if (lane != NULL && lane->link != link) {
+    if (lane != NULL && lane->path.direct != link && lane->path.tunnelled != link) {
         return false;
     }
     if (!is_taken || link->hello.membership > roster_version(shard)) {
@@ -455,18 +457,22 @@ struct link *shard_link_accept(struct shard *shard, void *handle, struct moment 
     return link;
 }
 
-void shard_link_connected(struct shard *shard, struct link *link, void *handle, struct moment moment) {
-    shard_step_begin(shard, moment);
+static void link_begin_handshake(struct shard *shard, struct link *link) {
     ENSURE(link->state == LINK_DIALING);
-    link->handle = handle;
     link->state = LINK_AWAITS_HELLO;
-    link->since = moment.now;
-    link->last_heard = moment.now;
+    link->since = shard_now(shard);
+    link->last_heard = shard_now(shard);
     if (link->knocks == NULL && !link->lane->dialed_here) {
         link_abandon(shard, link, "no longer a member");
         return;
     }
     peer_proof_begin(shard, link);
+}
+
+void shard_link_connected(struct shard *shard, struct link *link, void *handle, struct moment moment) {
+    shard_step_begin(shard, moment);
+    link->handle = handle;
+    link_begin_handshake(shard, link);
 }
 
 void shard_link_proved(struct link *link, struct node_id node) {
@@ -486,7 +492,11 @@ static bool link_take_unproved(struct shard *shard, struct link *link, const str
         link_send_state(shard, link, link->knocks);
         records_tell(shard, shard->self, &link->output);
     } else if (step == PEER_PROOF_PASSED && link->lane != NULL) {
-        link_send_state(shard, link, link->lane->peer);
+        const enum path_choice choice = path_choose(shard, link);
+        if (choice == PATH_GREETS) {
+            link_send_state(shard, link, link->lane->peer);
+        }
+        return choice != PATH_LINK_GONE;
     }
     return step != PEER_PROOF_LINK_GONE;
 }
@@ -496,6 +506,9 @@ static bool link_take_state(struct shard *shard, struct link *link, const struct
     if (frame->kind == MESSAGE_WRONG_PROOF) {
         peer_proof_on_rejection(shard, link);
         return false;
+    }
+    if (frame->kind == MESSAGE_TUNNEL || link->resumes) {
+        return path_take_resumption(shard, link, frame);
     }
     if (is_expulsion(shard, link, frame)) {
         shard->forced_removal->is_expelled = true;
@@ -520,7 +533,32 @@ static bool link_take_state(struct shard *shard, struct link *link, const struct
     return link_greet(shard, link, &hello);
 }
 
-static bool link_receive(struct shard *shard, struct link *link, const struct frame *frame) {
+static void receive_frames(struct shard *shard, struct link *link, struct view bytes, struct moment moment);
+
+/* This nests once, because a tunnelled link carries no tunnel. Its input is copied, because it may end the carrier. */
+static void link_take_tunnel_message(struct shard *shard, struct link *link, struct view body, struct moment moment) {
+    struct message_tunnel message;
+    if (!message_decode_tunnel(body, &message) || message.verb > TUNNEL_WANTED) {
+        return;
+    }
+    if (message.verb == TUNNEL_WANTED) {
+        path_on_wanted(shard, link);
+        return;
+    }
+    struct link *tunnelled = NULL;
+    const enum tunnel_news news = tunnel_receive(shard, link, &message, &tunnelled);
+    if (news == TUNNEL_CONNECTED) {
+        link_begin_handshake(shard, tunnelled);
+    } else if (news == TUNNEL_HAS_FINISHED) {
+        path_on_finish(shard, tunnelled);
+    } else if (news == TUNNEL_HAS_INPUT) {
+        uint8_t piece[TUNNEL_PIECE_BYTES_MAX];
+        memcpy(piece, message.bytes.data, message.bytes.size);
+        receive_frames(shard, tunnelled, view_of(piece, message.bytes.size), moment);
+    }
+}
+
+static bool link_receive(struct shard *shard, struct link *link, const struct frame *frame, struct moment moment) {
     if (shard->is_rolled_back) {
         return true;
     }
@@ -571,7 +609,11 @@ static bool link_receive(struct shard *shard, struct link *link, const struct fr
     }
     struct source source = {.lane = link->lane, .generation = link->lane->generation};
     struct lane *lane = link->lane;
-    shard_receive(shard, &source, frame);
+    if (frame->kind == MESSAGE_TUNNEL) {
+        link_take_tunnel_message(shard, link, frame->body, moment);
+    } else {
+        shard_receive(shard, &source, frame);
+    }
     return lane->link == link;
 }
 
@@ -611,7 +653,7 @@ static void receive_frames(struct shard *shard, struct link *link, struct view b
         if (status == FRAME_MORE) {
             if (peer_proof_is_pending(link)) {
                 peer_proof_limit_input(shard, link);
-            } else if (link->lane != NULL && (link->reader.continues || buffer_size(&link->reader.partial) > 0)) {
+            } else if (link->lane != NULL && link_has_partial_message(link)) {
                 progress_peer_sent_part(shard, link->lane->peer, link->reader.continues);
             }
             return;
@@ -624,7 +666,7 @@ static void receive_frames(struct shard *shard, struct link *link, struct view b
             return;
         }
         expect_more(shard, &expected, bytes);
-        if (!link_receive(shard, link, &frame)) {
+        if (!link_receive(shard, link, &frame, moment)) {
             return;
         }
     }
@@ -644,5 +686,8 @@ void *link_handle(const struct link *link) {
 struct buffer *link_output(struct link *link) {
     link->awake = false;
     link->has_later = false;
+    if (!list_empty(&link->carried)) {
+        tunnels_fill_carrier(link);
+    }
     return &link->output;
 }

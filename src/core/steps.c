@@ -105,7 +105,9 @@ void shard_beat(struct shard *shard, struct alarm *alarm) {
     records_beat(shard);
     farewell_beat(shard);
     missed_writes_tick(shard);
+    progress_tick(shard);
     lanes_heartbeat(shard);
+    progress_announce(shard);
     impairment_tick(shard);
     member_space_tick(shard);
     load_beat(shard);

@@ -183,6 +183,15 @@ static void log_link(const struct loop *loop, enum trace_kind kind, const char *
         log_repeated(CONFIG_LOG_WARNING, "link-down", subject, "shard=%u peer=%s why=\"%s\"", loop->index, address,
                      text);
         break;
+    case TRACE_LINK_RELAYED:
+        subject.kind = "path";
+        log_repeated(CONFIG_LOG_WARNING, "link-relayed", subject, "shard=%u peer=%s relay=%s", loop->index, address,
+                     text);
+        break;
+    case TRACE_LINK_DIRECT:
+        subject.kind = "path";
+        log_repeated(CONFIG_LOG_INFO, "link-direct", subject, "shard=%u peer=%s", loop->index, address);
+        break;
     case TRACE_PEER_SILENT:
         subject.kind = "hearing";
         log_repeated(CONFIG_LOG_WARNING, "peer-silent", subject, "shard=%u peer=%s link=%s", loop->index, address,
@@ -269,6 +278,8 @@ static void driver_trace(void *self, const struct trace_record *record) {
     switch (record->kind) {
     case TRACE_LINK_UP:
     case TRACE_LINK_DOWN:
+    case TRACE_LINK_RELAYED:
+    case TRACE_LINK_DIRECT:
     case TRACE_PEER_SILENT:
     case TRACE_PEER_HEARD:
     case TRACE_PEER_LEAVING:

@@ -64,8 +64,8 @@ static const struct {
     [FINDING_VERSIONS_DIFFER] = {"versions-differ", SEVERITY_NOTE,
                                  "runs more than one release of Gramme: finish the upgrade"},
     [FINDING_LINK_DOWN] = {"link-down", SEVERITY_WARNING,
-                           "cannot reach @, although both are running: check the network between their peer ports, and "
-                           "look for 'refused' in their logs"},
+                           "cannot reach @{ except through $}, although both are running: check the network between "
+                           "their peer ports, and look for 'refused' in their logs"},
     [FINDING_LINK_SLOW] = {"link-slow", SEVERITY_WARNING,
                            "has a slow link to @: round trips take over $ ms; check the network and the load on both "
                            "machines, or raise deadline-ms if they are far apart"},

@@ -41,6 +41,7 @@
 #include "wire/wait_message.h"
 #include "wire/table_message.h"
 #include "wire/tracking_message.h"
+#include "wire/tunnel_message.h"
 
 static void check_handover(uint8_t kind, struct view body) {
     struct claim_report report;
@@ -51,6 +52,17 @@ static void check_handover(uint8_t kind, struct view body) {
         (void)message_decode_revoke(body, &(struct message_revoke){0});
     } else if (kind == MESSAGE_ITEM_LEASE) {
         (void)message_decode_item_lease(body, &(struct message_item_lease){0});
+    }
+}
+
+static void check_tunnel(struct view body) {
+    struct message_tunnel message;
+    if (message_decode_tunnel(body, &message)) {
+        struct buffer again = {0};
+        ENSURE(message.shard < LIMIT_SHARDS && (message.bytes.size > 0) == (message.verb == TUNNEL_DATA));
+        message_encode_tunnel(&again, &message);
+        ENSURE(view_equal(view_from(buffer_view(&again), FRAME_HEADER_BYTES), body));
+        buffer_release(&again);
     }
 }
 
@@ -611,6 +623,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         check_consensus(kind, body);
     } else if (kind == MESSAGE_OF_TABLE || kind == MESSAGE_TABLE || kind == MESSAGE_TABLE_PROGRESS) {
         check_users(kind, body);
+    } else if (kind == MESSAGE_TUNNEL) {
+        check_tunnel(body);
     } else if (kind == MESSAGE_ADDRESSES) {
         check_addresses(body);
         check_member_record(body);

@@ -194,6 +194,7 @@ struct rig {
     uint64_t last_pull;                      /* of the last FILL that it sent */
     uint64_t ground;                         /* of peers' proofs */
     bool holds_scans;                        /* scans wait for scan_answers() */
+    bool keeps_tunnels;                      /* their messages are kept, and otherwise ignored */
     bool shows_gossip;                       /* write down words of gossip, which are not of interest otherwise */
     struct gossip_word last_gossip;          /* SUMMARY that the shard sent; its list is not kept */
     struct member_record last_record;        /* that the shard sent of itself */

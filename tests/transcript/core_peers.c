@@ -20,6 +20,7 @@
 #include "wire/region_report.h"
 #include "wire/partition_message.h"
 #include "wire/moving_message.h"
+#include "wire/tunnel_message.h"
 #include "wire/unheard_message.h"
 #include "wire/question_message.h"
 #include "wire/recovery_message.h"
@@ -183,7 +184,7 @@ static bool is_ignored(uint8_t kind) {
 
 static void take_frame(struct rig *rig, struct fake_link *fake, const struct frame *frame) {
     char who[16];
-    if (is_ignored(frame->kind)) {
+    if (is_ignored(frame->kind) || (frame->kind == MESSAGE_TUNNEL && !rig->keeps_tunnels)) {
         return;
     }
     switch (frame->kind) {
@@ -221,6 +222,7 @@ static void take_frame(struct rig *rig, struct fake_link *fake, const struct fra
     case MESSAGE_SYNC_REQUEST:
     case MESSAGE_SYNC_END:
     case MESSAGE_UNSHIPPED:
+    case MESSAGE_TUNNEL:
         keep_message(rig, fake, frame);
         break;
     case MESSAGE_REPLICA_STATES:

@@ -230,6 +230,7 @@ static const char *const released_figures[] = {
     "gramme_keyspaces_version",
     "gramme_members",
     "gramme_members_reachable",
+    "gramme_members_relayed",
     "gramme_membership_phase",
     "gramme_cluster_version",
     "gramme_membership_version",

@@ -70,8 +70,10 @@ static void merge(struct check *check, const json_t *status) {
 static void check_links(struct check *check, const json_t *status, const char *member) {
     FOR_EACH(peer, json_object_get(status, "members")) {
         const char *address = cluster_text(peer, "client");
-        if (member_is_unreachable(peer) && !is_unreachable(check, address) && !is_in_unreachable_region(status, peer)) {
-            take_finding(check, finding_to_json(FINDING_LINK_DOWN, member, address, ""));
+        const char *relay = cluster_text(peer, "relayed-by");
+        if ((member_is_unreachable(peer) || relay[0] != '\0') && !is_unreachable(check, address) &&
+            !is_in_unreachable_region(status, peer)) {
+            take_finding(check, finding_to_json(FINDING_LINK_DOWN, member, address, relay));
         }
     }
 }

@@ -99,6 +99,13 @@ static void print_head(const struct cluster_state *state) {
            (unsigned long long)cluster_number(state->status, "replicas"), state->address.text);
 }
 
+static const char *reachability(const json_t *member) {
+    if (!cluster_is(member, "reachable")) {
+        return "no";
+    }
+    return cluster_text(member, "relayed-by")[0] != '\0' ? "relayed" : "yes";
+}
+
 /* `region` is empty in a cluster without regions. */
 static void print_members(const struct cluster_state *state, const char *region) {
     int width = 11;
@@ -115,7 +122,7 @@ static void print_members(const struct cluster_state *state, const char *region)
         printf("%-10.*s%-23s%-*s %6llu  %-8s%-9s%-9s%6llu%9llu%9llu%9llu%9llu  %s\n", SHORT_ID,
                cluster_text(member, "id"), cluster_text(member, "client"), width, cluster_text(member, "zone"),
                (unsigned long long)cluster_number(member, "weight"), cluster_text(member, "state"),
-               cluster_text(member, "verdict"), cluster_is(member, "reachable") ? "yes" : "no",
+               cluster_text(member, "verdict"), reachability(member),
                (unsigned long long)cluster_number(member, "first-owned"),
                (unsigned long long)cluster_number(member, "replicas"),
                (unsigned long long)cluster_number(member, "drained"),

@@ -5,6 +5,7 @@
 #include "http/json.h"
 #include "links/addresses.h"
 #include "links/lane.h"
+#include "links/path.h"
 #include "members/cluster_version.h"
 #include "members/advance.h"
 #include "members/council.h"
@@ -121,6 +122,8 @@ static void add_member(const struct shard *shard, struct json *json, struct memb
     json_number(json, VIEW("weight"), member->weight);
     add_string(json, "state", state_text(shard->ring, index));
     json_bool(json, VIEW("reachable"), peer_is_alive(shard, index));
+    struct member_index relay;
+    add_string(json, "relayed-by", peer_find_relay(shard, index, &relay) ? addresses_client(shard, relay) : "");
     struct release release = peer_release(shard, index);
     add_string(json, "version", release_name(&release));
     json_number(json, VIEW("first-owned"), ring_first_owned_count(shard->ring, index));

@@ -1,6 +1,5 @@
 #include "links/addresses.h"
 
-#include "links/lane.h"
 #include "shared/shard_state.h"
 
 static struct member_addresses addresses_of_log(const struct shard *shard, struct member_index member) {
@@ -114,35 +113,8 @@ void addresses_write(const struct shard *shard, struct buffer *list) {
     }
 }
 
-static void mail_addresses(struct shard *shard, struct member_index member, const struct member_addresses *addresses) {
-    for (uint32_t to = 1; to < shard->options.shard_count; to++) {
-        struct buffer *output = mail_output(shard, to);
-        size_t frame = frame_begin(output, MESSAGE_ADDRESSES);
-        addresses_list_add(output, ring_member(shard->ring, member)->id, addresses);
-        frame_end(output, frame);
-    }
-}
-
-void addresses_learn(struct shard *shard, struct member_index member, const struct member_addresses *addresses) {
-    if (!set_addresses(shard, &shard->addresses->told[member.value], member, addresses)) {
-        return;
-    }
-    shard->addresses->changes++;
-    lanes_dial_now(shard, member);
-    if (shard_is_first(shard)) {
-        mail_addresses(shard, member, addresses);
-    }
-}
-
-void addresses_receive(struct shard *shard, struct view body) {
-    struct reader list = reader_of(body);
-    struct node_id id;
-    struct member_addresses addresses;
-    struct member_index member;
-    while (addresses_list_next(&list, &id, &addresses)) {
-        if (ring_find_member(shard->ring, id, &member)) {
-            addresses_learn(shard, member, &addresses);
-        }
-    }
-    ENSURE(!list.failed); /* it never left this process */
+bool addresses_learn(struct shard *shard, struct member_index member, const struct member_addresses *addresses) {
+    const bool is_new = set_addresses(shard, &shard->addresses->told[member.value], member, addresses);
+    shard->addresses->changes += is_new ? 1 : 0;
+    return is_new;
 }

@@ -25,9 +25,8 @@ void addresses_release(struct shard *shard);
 /* It is no member any more. */
 void addresses_drop(struct shard *shard, struct member_index member);
 
-void addresses_learn(struct shard *shard, struct member_index member, const struct member_addresses *addresses);
-/* Mail from the first shard. */
-void addresses_receive(struct shard *shard, struct view body);
+/* Returns whether they are new. */
+bool addresses_learn(struct shard *shard, struct member_index member, const struct member_addresses *addresses);
 
 struct member_addresses addresses_of(const struct shard *shard, struct member_index member);
 /* Valid until the shard is told anything. */

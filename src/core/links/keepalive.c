@@ -81,7 +81,10 @@ bool keepalive_misses(const struct shard *shard, struct member_index member) {
         return true;
     }
     const struct link *link = shard->peers[member.value].lanes[0][0]->link;
-    return is_local(shard, link) && shard_has_elapsed(shard, link->last_heard, KEEPALIVE_MISSED_MS);
+    if (link->tunnel != NULL && !shard_has_elapsed(shard, link->since, KEEPALIVE_MISSED_MS)) {
+        return true; /* the idle connections are probably cut too, and should change their path before they are used */
+    }
+    return is_local(shard, link) ? shard_has_elapsed(shard, link->last_heard, KEEPALIVE_MISSED_MS) : link->is_missed;
 }
 
 void keepalive_on_missed(struct shard *shard, struct member_index member) {

@@ -4,17 +4,14 @@
 #include "links/addresses.h"
 #include "links/detection.h"
 #include "links/keepalive.h"
-#include "links/progress.h"
+#include "links/path.h"
+#include "links/tunnel.h"
 #include "shared/shard_state.h"
-#include "wire/moving_message.h"
 #include "wire/unheard_message.h"
 
 /* Heartbeats in which a pause is forgotten, but for a third of it: thirteen seconds. */
 enum { PAUSE_FADES = 128 };
 
-static void lane_schedule_dial(struct shard *shard, struct lane *lane);
-
-static alarm_handler on_redial;
 static alarm_handler on_later;
 
 struct peer *peer_of(struct shard *shard, struct member_index member) {
@@ -223,6 +220,7 @@ struct link *link_new(struct shard *shard, struct lane *lane, enum link_state st
     link->last_sent = shard_now(shard);
     link->probe_at = instant_after_ms(shard_now(shard), PROBE_MS);
     link->reader = (struct frame_reader){0};
+    list_init(&link->carried);
     list_push_back(&shard->links, &link->all);
     return link;
 }
@@ -240,23 +238,51 @@ static void link_free(struct shard *shard, struct link *link) {
 }
 
 void link_end(struct shard *shard, struct link *link, const char *why) {
-    struct lane *lane = link->lane;
-    bool was_up = link->state == LINK_UP;
-    link_free(shard, link);
-    if (lane == NULL) {
-        return;
+    const struct lane *lane = link->lane;
+    const bool was_up = link->state == LINK_UP;
+    tunnels_lose_carrier(shard, link);
+    if (lane != NULL) {
+        path_remove(shard, link);
     }
-    lane->link = NULL;
-    if (was_up) {
+    if (link->tunnel != NULL) {
+        tunnel_free(shard, link->tunnel);
+    }
+    link_free(shard, link);
+    if (lane != NULL && was_up) {
         shard_trace_peer(shard, TRACE_LINK_DOWN, lane->peer->member, why);
         shard->up.peer_lost(shard, lane->peer->member);
     }
-    lane_schedule_dial(shard, lane);
 }
 
 void link_abandon(struct shard *shard, struct link *link, const char *why) {
-    shard->options.driver.link_close(shard->options.driver.self, link);
+    if (link->tunnel == NULL) {
+        shard->options.driver.link_close(shard->options.driver.self, link);
+    }
     link_end(shard, link, why);
+}
+
+void link_take_over(struct shard *shard, struct link *link, struct link *before) {
+    ENSURE(link->tunnel == NULL && list_empty(&link->carried) && link->lane == before->lane);
+    ENSURE(before == before->lane->link && before->tunnel != NULL);
+    tunnel_free(shard, before->tunnel);
+    const struct link own = *link;
+    *link = *before;
+    link->handle = own.handle;
+    link->all = own.all;
+    link->is_proved = own.is_proved;
+    link->awake = own.awake;
+    link->reader = own.reader;
+    link->output = own.output;
+    link->own_hello = own.own_hello;
+    link->peer_hello = own.peer_hello;
+    link->last_heard = shard_now(shard);
+    link->is_missed = false;
+    link->wanted_at = (struct instant){0};
+    list_init(&link->carried);
+    link_wake(shard, link);
+    buffer_append_view(&link->output, buffer_view(&before->output));
+    link->lane->link = link;
+    link_free(shard, before);
 }
 
 void link_refuse(struct shard *shard, struct link *link, struct member_index member, const char *why) {
@@ -266,9 +292,14 @@ void link_refuse(struct shard *shard, struct link *link, struct member_index mem
 
 void link_wake(struct shard *shard, struct link *link) {
     link->last_sent = shard_now(shard);
-    if (!link->awake) {
-        link->awake = true;
-        shard->options.driver.link_wake(shard->options.driver.self, link);
+    if (link->awake) {
+        return;
+    }
+    link->awake = true;
+    struct link *socket = link->tunnel == NULL ? link : link->tunnel->carrier;
+    if (socket == link || (socket != NULL && !socket->awake)) {
+        socket->awake = true;
+        shard->options.driver.link_wake(shard->options.driver.self, socket);
     }
 }
 
@@ -327,6 +358,7 @@ static bool is_one_way(const struct shard *shard, const struct link *link) {
 
 void link_heard(struct shard *shard, struct link *link, size_t bytes) {
     link->pinged_at = (struct instant){0};
+    link->is_missed = false;
     enum { PING_AND_PONG_BYTES = 104 };
     link->used_at = bytes > PING_AND_PONG_BYTES ? shard_now(shard) : link->used_at;
     if (link->lane != NULL && link->state == LINK_UP) {
@@ -353,42 +385,19 @@ struct lane *lane_get(struct shard *shard, struct peer *peer, bool is_bulk, uint
         lane->peer = peer;
         lane->is_bulk = is_bulk;
         lane->peer_shard = peer_shard;
-        lane->backoff_ms = REDIAL_LEAST_MS;
-        lane->redial.ring = on_redial;
+        path_init(lane);
         list_push_back(&shard->lanes, &lane->all);
         *place = lane;
     }
     return *place;
 }
 
-static void lane_schedule_dial(struct shard *shard, struct lane *lane) {
-    if (!lane->dialed_here || lane->link != NULL) {
-        return;
-    }
-    timers_schedule(&shard->timers, &lane->redial.timer, instant_after_ms(shard_now(shard), lane->backoff_ms));
-    lane->backoff_ms = lane->backoff_ms * 2 > REDIAL_MOST_MS ? REDIAL_MOST_MS : lane->backoff_ms * 2;
-}
-
-void lane_dial(struct shard *shard, struct lane *lane) {
-    if (!lane->dialed_here || lane->link != NULL || shard->is_rolled_back) {
-        return;
-    }
-    const char *address = addresses_dial(shard, lane->peer->member, lane->dials++);
-    lane->link = link_new(shard, lane, LINK_DIALING);
-    shard->options.driver.link_dial(shard->options.driver.self, lane->link, address);
-}
-
 void lanes_dial_now(struct shard *shard, struct member_index member) {
     struct peer *peer = peer_of(shard, member);
     for (uint32_t place = 0; place < 2 * LIMIT_SHARDS; place++) {
         struct lane *lane = peer->lanes[place / LIMIT_SHARDS][place % LIMIT_SHARDS];
-        if (lane == NULL || !lane->dialed_here || (lane->link != NULL && lane->link->state != LINK_DIALING)) {
-            continue;
-        }
-        lane->dials = 0;
-        lane->backoff_ms = REDIAL_LEAST_MS;
-        if (lane->link == NULL) {
-            timers_schedule(&shard->timers, &lane->redial.timer, shard_now(shard));
+        if (lane != NULL) {
+            path_dial_now(shard, lane);
         }
     }
 }
@@ -446,10 +455,9 @@ void peer_want_lanes(struct shard *shard, struct peer *peer) {
             if (wanted[index] && (lane == NULL || !lane->dialed_here)) {
                 lane = lane_get(shard, peer, is_bulk == 1, index);
                 lane->dialed_here = true;
-                timers_schedule(&shard->timers, &lane->redial.timer, shard_now(shard));
+                path_dial_now(shard, lane);
             } else if (!wanted[index] && lane != NULL && lane->dialed_here) {
                 lane->dialed_here = false;
-                timers_cancel(&shard->timers, &lane->redial.timer);
             }
         }
     }
@@ -464,6 +472,7 @@ void lanes_init(struct shard *shard) {
     size_t members = shard_member_capacity(shard);
     pool_init(&shard->lane_pool, sizeof(struct lane), 16);
     pool_init(&shard->link_pool, sizeof(struct link), 16);
+    pool_init(&shard->tunnel_pool, sizeof(struct tunnel), 16);
     list_init(&shard->lanes);
     list_init(&shard->links);
     shard->peers = ARENA_ZEROED(&shard->permanent, struct peer, members);
@@ -480,14 +489,15 @@ static void peer_end_lanes(struct shard *shard, struct peer *peer, const char *w
             continue;
         }
         lane->dialed_here = false;
-        timers_cancel(&shard->timers, &lane->redial.timer);
+        path_stop(shard, lane, why);
         if (lane->link != NULL && lane->link->state == LINK_UP && !lane->link->is_refused) {
             lane->link->is_refused = true; /* it is told why, and ends soon */
             lane->link->since = shard_now(shard);
+            tunnels_lose_carrier(shard, lane->link);
             shard_trace_peer(shard, TRACE_LINK_DOWN, peer->member, why);
             shard->up.peer_lost(shard, peer->member);
         } else if (lane->link != NULL && is_in_handshake(lane->link)) {
-            link_abandon(shard, lane->link, why); /* one that is dialed ends when it is connected */
+            link_abandon(shard, lane->link, why);
         }
     }
 }
@@ -511,6 +521,7 @@ void lanes_release(struct shard *shard) {
     while ((node = list_first(&shard->links)) != NULL) {
         link_free(shard, CONTAINER_OF(node, struct link, all));
     }
+    pool_release(&shard->tunnel_pool);
     pool_release(&shard->link_pool);
     pool_release(&shard->lane_pool);
 }
@@ -724,15 +735,6 @@ void link_ping(struct shard *shard, struct link *link) {
     }
 }
 
-/* Bytes that wait here have gone to the other end since the last heartbeat. */
-static void link_watch_output(struct shard *shard, struct link *link) {
-    bool has_moved = buffer_size(&link->output) > 0 && link->output.begin != link->output_begin;
-    if (has_moved && link->lane != NULL) {
-        progress_peer_moved(shard, link->lane->peer);
-    }
-    link->output_begin = link->output.begin;
-}
-
 static void link_check(struct shard *shard, struct link *link) {
     uint64_t now = shard_now(shard).ns;
     if (shard->is_rolled_back && link->state != LINK_DIALING) {
@@ -748,9 +750,11 @@ static void link_check(struct shard *shard, struct link *link) {
         return;
     }
     if (link->state != LINK_UP) {
+        if (link->lane != NULL) {
+            path_tick(shard, link, 0);
+        }
         return;
     }
-    link_watch_output(shard, link);
     bool is_local = ring_is_local(shard->ring, link->lane->peer->member);
     uint64_t silence_ns = keepalive_tick(shard, link);
     uint64_t patience_ms = is_local ? peer_patience_ms(link->lane->peer) : SILENCE_MOST_MS;
@@ -770,10 +774,7 @@ static void link_check(struct shard *shard, struct link *link) {
             message_encode_unheard(&link->output);
         }
     }
-    if (!link->silent && !link->lane->is_bulk && progress_is_news(shard)) {
-        link_wake(shard, link);
-        message_encode_moving(&link->output);
-    }
+    path_tick(shard, link, silence_ns);
 }
 
 /* Since the last tick, the wall clock has moved by over a second against the monotonic clock. */
@@ -784,13 +785,15 @@ static bool clock_has_jumped(struct shard *shard) {
     return jump_ms > 1000 || jump_ms < -1000;
 }
 
+bool lanes_were_paused(const struct shard *shard) {
+    return shard_now(shard).ns - shard->last_heartbeat.ns > 2 * HEARTBEAT_MS * NS_PER_MS;
+}
+
 void lanes_heartbeat(struct shard *shard) {
-    uint64_t now = shard_now(shard).ns;
-    bool was_paused = now - shard->last_heartbeat.ns > 2 * HEARTBEAT_MS * NS_PER_MS;
+    const bool was_paused = lanes_were_paused(shard);
     const bool has_clock_jumped = clock_has_jumped(shard);
     clocks_tick(shard);
     shard->last_heartbeat = shard_now(shard);
-    shard->progress->back = was_paused ? shard_now(shard) : shard->progress->back;
     LIST_FOR_EACH_SAFE (struct link, link, all, &shard->links) {
         if (was_paused) {
             /* It was we who were away: what the peers sent in the meantime is still to be read. */
@@ -813,13 +816,14 @@ void lanes_heartbeat(struct shard *shard) {
 
 void lanes_figures(const struct shard *shard, const struct figure_list *list) {
     figure_least(list, VIEW("gramme_members_reachable"), lanes_reachable_members(shard));
+    uint32_t relayed = 0;
+    for (struct member_index member = {0}, relay; member.value < ring_member_count(shard->ring); member.value++) {
+        relayed += peer_find_relay(shard, member, &relay) ? 1 : 0;
+    }
+    figure_most(list, VIEW("gramme_members_relayed"), relayed);
     figure_most(list, VIEW("gramme_clock_off"), lanes_clock_is_off(shard) ? 1 : 0);
     figure_most(list, VIEW("gramme_impaired"), peer_is_impaired(shard, shard->self) ? 1 : 0);
     const uint64_t own_ms = shard->machine_wall.ms;
     const uint64_t used_ms = shard_wall(shard).ms;
     figure_most(list, VIEW("gramme_clock_correction_ms"), own_ms > used_ms ? own_ms - used_ms : used_ms - own_ms);
-}
-
-static void on_redial(struct shard *shard, struct alarm *alarm) {
-    lane_dial(shard, CONTAINER_OF(alarm, struct lane, redial));
 }

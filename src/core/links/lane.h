@@ -3,14 +3,14 @@
  * per lane; small messages and large ones go by different links, so that a value of megabytes delays no
  * acknowledgement.
  *
- *      lane, dialer's end                              link
- *      ------------------                              ----
  *      EMPTY --redial timer--> DIALING --connected--> proving --both proofs--> GREETING --peer's STATE fits--> UP
  *        ^                        |                       |                        |                           |
  *        +------------------------+------ closed ---------+------------------------+---------------------------+
  *
- *      core/peer_proof.h has the two states of proving. The acceptor's link begins in the first, and gets the lane that
- *      the dialer's HELLO names only when it leaves GREETING.
+ *      core/peer_proof.h has the two states of proving. The acceptor's link begins in the first. At both ends, a link
+ *      fills its lane only when the peer's STATE has come.
+ *
+ * A link runs on a socket, or in a tunnel through a third node when the direct path is cut (links/path.h).
  *
  * Who dials must know where the other one is, and that may have changed (links/addresses.h). So a node that
  * waits for a dial in vain knocks: its first shard dials the other's first shard for no lane, says STATE and its own
@@ -61,7 +61,7 @@ enum {
 struct peer_health {
     uint64_t round_trips_ns; /* the total time of the pings that were timed since the last check */
     uint32_t round_trips;
-    uint32_t down_checks; /* consecutive checks that found the peer unreachable */
+    uint32_t down_checks; /* consecutive checks that found the peer unreachable or relayed */
     struct symptom slow;
 };
 
@@ -106,12 +106,25 @@ struct peer {
     struct lane *lanes[2][LIMIT_SHARDS]; /* [is_bulk][peer's shard]; NULL until wanted */
 };
 
+/* How a lane gets its next link (links/path.h). */
+struct path {
+    struct link *direct, *tunnelled; /* the attempts */
+    struct alarm redial, review;
+    uint32_t backoff_ms;
+    uint32_t dials;           /* since the lane last had a direct link: see addresses_dial() */
+    uint32_t tunnel_attempts; /* since it last had a good link */
+    struct instant next_tunnel_attempt;
+    bool has_just_failed; /* a link or an attempt has ended since the last review, and a tunnel may help */
+    bool is_relayed;      /* the lane's latest link was tunnelled */
+    uint32_t hold_ms;
+    struct instant held_until;
+    struct instant returned; /* to the direct path; 0: never */
+};
+
 struct lane {
     struct peer *peer;
     struct list_node all;
-    struct alarm redial;
-    uint32_t backoff_ms;
-    uint32_t dials;      /* since it was up last: see addresses_dial() */
+    struct path path;
     uint32_t generation; /* counts links: an answer goes only to the link that asked */
     uint16_t peer_shard;
     bool is_bulk;
@@ -124,12 +137,17 @@ struct lane {
 enum link_state { LINK_DIALING, LINK_AWAITS_HELLO, LINK_AWAITS_PROOF, LINK_GREETING, LINK_UP };
 
 struct link {
-    struct lane *lane;    /* NULL: accepted, STATE not seen; or a knock */
-    struct peer *knocks;  /* a knock of ours at that one's door */
-    struct peer *knocker; /* a knock of that one: its record comes next */
-    void *handle;
+    struct lane *lane;     /* NULL: accepted, STATE not seen; or a knock */
+    struct peer *knocks;   /* a knock of ours at that one's door */
+    struct peer *knocker;  /* a knock of that one: its record comes next */
+    void *handle;          /* the driver's, for a direct link */
+    struct tunnel *tunnel; /* links/tunnel.h; NULL: the link is direct */
+    struct list carried;   /* the tunnels that a direct link carries */
     struct list_node all;
     enum link_state state;
+    bool resumes; /* these three: links/path.h */
+    bool is_missed;
+    struct instant wanted_at; /* when the acceptor last said WANTED; 0: never */
     bool silent;
     bool has_greeted;       /* our STATE is out */
     bool awaits_keyspaces;  /* GREETING: their table comes before anything else */
@@ -175,7 +193,8 @@ void lanes_release(struct shard *shard);
 /* Members came or went. */
 void lanes_adopt(struct shard *shard);
 void lanes_heartbeat(struct shard *shard);
-void lane_dial(struct shard *shard, struct lane *lane); /* the redial alarm */
+/* Whether this thread has missed a heartbeat. It is false again after lanes_heartbeat(). */
+bool lanes_were_paused(const struct shard *shard);
 
 static inline bool peer_is_leaving(const struct peer *peer) {
     return peer->leaving_run != 0 && peer->leaving_run == peer->run;
@@ -253,6 +272,11 @@ void link_end(struct shard *shard, struct link *link, const char *why);
 void link_abandon(struct shard *shard, struct link *link, const char *why);
 /* The same, and the reason is logged. */
 void link_refuse(struct shard *shard, struct link *link, struct member_index member, const char *why);
+/* `link` keeps its socket and continues the lane's link `before`, which is gone afterwards. */
+void link_take_over(struct shard *shard, struct link *link, struct link *before);
+static inline bool link_has_partial_message(const struct link *link) {
+    return link->reader.continues || buffer_size(&link->reader.partial) > 0;
+}
 /* During the handshake: whether this end has opened the connection. */
 static inline bool link_is_dialed(const struct link *link) {
     return link->lane != NULL || link->knocks != NULL;

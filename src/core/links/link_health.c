@@ -1,8 +1,10 @@
 #include "links/link_health.h"
 
 #include "wire/text.h"
+#include "links/addresses.h"
 #include "links/detection.h"
 #include "links/impairment.h"
+#include "links/path.h"
 #include "shared/shard_state.h"
 
 enum { DOWN_CHECKS_MIN = 2, SLOW_MS_MIN = 100, DEADLINE_DIVISOR = 10 };
@@ -17,7 +19,9 @@ static void observe(const struct shard *shard, struct peer *peer, uint64_t slow_
     }
     health->round_trips = 0;
     health->round_trips_ns = 0;
-    health->down_checks = peer_is_alive(shard, peer->member) ? 0 : health->down_checks + 1;
+    struct member_index relay;
+    const bool is_direct = peer_is_alive(shard, peer->member) && !peer_find_relay(shard, peer->member, &relay);
+    health->down_checks = is_direct ? 0 : health->down_checks + 1;
 }
 
 /* A very slow link yields few measurements, so its symptom takes long to rise. */
@@ -42,8 +46,10 @@ void link_health_check(struct shard *shard, struct health_report *report) {
         observe(shard, peer, ring_is_local(shard->ring, peer->member) ? limit_ms : UINT32_MAX);
         if (peer->health.down_checks >= DOWN_CHECKS_MIN) {
             bool is_dead = detection_verdict(shard, peer->member).verdict == VERDICT_DEAD;
+            struct member_index relay;
+            const char *through = peer_find_relay(shard, peer->member, &relay) ? addresses_client(shard, relay) : "";
             health_report_add(is_dead ? &dead : report,
-                              (struct health_entry){.kind = FINDING_LINK_DOWN, .peer = peer->id});
+                              (struct health_entry){FINDING_LINK_DOWN, peer->id, view_of_string(through)});
         } else if (peer->health.slow.is_raised || explains_impairment(shard, peer, limit_ms)) {
             health_report_add(report, (struct health_entry){FINDING_LINK_SLOW, peer->id, buffer_view(&limit)});
         }

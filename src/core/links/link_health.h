@@ -1,5 +1,5 @@
-/* Finds the peers that this node cannot reach, or reaches only slowly. The result is for operators and steers no
- * request. */
+/* Finds the peers that this node cannot reach directly, or reaches only slowly. The result is for operators and
+ * steers no request. */
 #ifndef GRAMME_CORE_LINKS_LINK_HEALTH_H
 #define GRAMME_CORE_LINKS_LINK_HEALTH_H
 

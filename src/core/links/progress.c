@@ -2,6 +2,7 @@
 
 #include "links/lane.h"
 #include "shared/shard_state.h"
+#include "wire/moving_message.h"
 
 void progress_answer_owed(struct shard *shard) {
     struct progress *progress = shard->progress;
@@ -69,4 +70,26 @@ void progress_peer_sent_part(const struct shard *shard, struct peer *peer, bool 
 
 bool progress_peer_is_sending(const struct shard *shard, const struct peer *peer, uint64_t patience_ms) {
     return peer->partly_received.ns != 0 && !shard_has_elapsed(shard, peer->partly_received, patience_ms);
+}
+
+void progress_tick(struct shard *shard) {
+    shard->progress->back = lanes_were_paused(shard) ? shard_now(shard) : shard->progress->back;
+    LIST_FOR_EACH (struct link, link, all, &shard->links) {
+        if (link->state == LINK_UP && buffer_size(&link->output) > 0 && link->output.begin != link->output_begin) {
+            progress_peer_moved(shard, link->lane->peer); /* it has taken a part of the output that waits */
+        }
+        link->output_begin = link->output.begin;
+    }
+}
+
+void progress_announce(struct shard *shard) {
+    if (!progress_is_news(shard)) {
+        return;
+    }
+    LIST_FOR_EACH (struct link, link, all, &shard->links) {
+        if (link->state == LINK_UP && !link->silent && !link->lane->is_bulk) {
+            link_wake(shard, link);
+            message_encode_moving(&link->output);
+        }
+    }
 }

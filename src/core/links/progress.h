@@ -83,4 +83,8 @@ void progress_peer_sent_part(const struct shard *shard, struct peer *peer, bool 
 /* Whether that has happened in the last `patience_ms`, so that the peer's answers may be waiting behind a message. */
 bool progress_peer_is_sending(const struct shard *shard, const struct peer *peer, uint64_t patience_ms);
 
+/* Call these before and after lanes_heartbeat(). The second sends MOVING while progress_is_news(). */
+void progress_tick(struct shard *shard);
+void progress_announce(struct shard *shard);
+
 #endif

@@ -5,8 +5,8 @@
  * chooses the candidate with the most votes, its own included. Ties go to the fitter node, and then to the lower id.
  *
  * - A choice is stable, because a node that returns has at most its own vote.
- * - A node that is unreachable from here stays a candidate while most of the other voters confirm it, so one broken
- *   link changes nothing.
+ * - A node that is unreachable from here stays a candidate while most of the other voters confirm it, so one lost
+ *   connection changes nothing.
  * - Each side of a network partition that has a quorum chooses a node. The larger side's choice wins afterwards. */
 #ifndef GRAMME_CORE_MEMBERS_ENTRY_NODE_H
 #define GRAMME_CORE_MEMBERS_ENTRY_NODE_H

@@ -10,6 +10,40 @@
  * (version/clock.h) are not the same. */
 enum { GENERATION_RUN_BITS = 12 };
 
+/* ---- addresses ---- */
+
+static void mail_addresses(struct shard *shard, struct member_index member, const struct member_addresses *addresses) {
+    for (uint32_t to = 1; to < shard->options.shard_count; to++) {
+        struct buffer *output = mail_output(shard, to);
+        size_t frame = frame_begin(output, MESSAGE_ADDRESSES);
+        addresses_list_add(output, ring_member(shard->ring, member)->id, addresses);
+        frame_end(output, frame);
+    }
+}
+
+static void learn_addresses(struct shard *shard, struct member_index member, const struct member_addresses *addresses) {
+    if (!addresses_learn(shard, member, addresses)) {
+        return;
+    }
+    lanes_dial_now(shard, member);
+    if (shard_is_first(shard)) {
+        mail_addresses(shard, member, addresses);
+    }
+}
+
+static void receive_addresses(struct shard *shard, struct view body) {
+    struct reader list = reader_of(body);
+    struct node_id id;
+    struct member_addresses addresses;
+    struct member_index member;
+    while (addresses_list_next(&list, &id, &addresses)) {
+        if (ring_find_member(shard->ring, id, &member)) {
+            learn_addresses(shard, member, &addresses);
+        }
+    }
+    ENSURE(!list.failed); /* it never left this process */
+}
+
 /* ---- the own record ---- */
 
 void records_report(struct shard *shard, const struct message_report *report) {
@@ -67,7 +101,7 @@ static void port_changed(void *self, struct member_index member) {
     facts->report = said.report;
     facts->condition = said.condition;
     facts->generation = record.stamp.generation;
-    addresses_learn(shard, member, &said.addresses);
+    learn_addresses(shard, member, &said.addresses);
 }
 
 static void port_chain_differs(void *self, struct member_index member, uint64_t version) {
@@ -213,7 +247,7 @@ void records_take(struct shard *shard, struct member_index from, uint8_t kind, s
 void records_receive(struct shard *shard, const struct source *source, uint8_t kind, struct view body) {
     bool is_mail = source->lane == NULL;
     if (kind == MESSAGE_ADDRESSES && is_mail) {
-        addresses_receive(shard, body);
+        receive_addresses(shard, body);
     } else if (!is_mail) {
         records_take(shard, source->lane->peer->member, kind, body); /* which knows no such words */
     }

@@ -165,6 +165,8 @@ struct shard {
     struct member_index gateways[LIMIT_REGIONS]; /* links/gateway.h */
     struct pool lane_pool;
     struct pool link_pool;
+    struct pool tunnel_pool; /* these two: links/tunnel.h */
+    uint64_t tunnels_opened;
     struct list lanes;
     struct list links;
     uint64_t challenges;      /* how many its links have sent (core/peer_proof.h) */

@@ -17,6 +17,8 @@ enum trace_kind {
     TRACE_SECOND_ROUND,      /* replicas named what they keep: the SET is stamped again */
     TRACE_LINK_UP,           /* peer */
     TRACE_LINK_DOWN,         /* peer; text: why */
+    TRACE_LINK_RELAYED,      /* peer; text: the address of the relay (links/path.h) */
+    TRACE_LINK_DIRECT,       /* peer: a lane that was relayed has a direct link again */
     TRACE_PEER_SILENT,       /* peer */
     TRACE_PEER_HEARD,        /* peer */
     TRACE_PEER_LEAVING,      /* peer: takes no new requests */

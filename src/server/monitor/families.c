@@ -129,6 +129,7 @@ static const struct {
     /* Members, keyspaces and users. */
     {"gramme_members", NULL, "Members of the cluster"},
     {"gramme_members_reachable", NULL, "Members that this node can reach, including itself"},
+    {"gramme_members_relayed", NULL, "Members that this node reaches only through another node"},
     {"gramme_replicas", NULL, "Configured number of replicas of each key (N)"},
     {"gramme_replicas_effective", NULL, "Actual number of replicas: N, or fewer if there are too few members"},
     {"gramme_read_quorum", NULL, "Nodes that must answer a read (R)"},

@@ -99,7 +99,7 @@ def test_a_one_way_cut_and_a_bridge_lose_nothing():
         cluster.links.heal()
         cluster.wait_connected()
         cluster.links.cut([0, 1], [3, 4])  # node 2 reaches both sides
-        cluster.nodes[0].wait_reachable(3)
+        wait_until(lambda: figures(cluster.nodes, "gramme_members_relayed") == [2, 2, 0, 2, 2], "node 2 relays")
         load.advance(RATE)
         cluster.links.heal()
         load.advance(RATE)

@@ -6,7 +6,8 @@
  * @typedef {{id: string, address: string, version: string, uptime_ms: number, phase: string, silent_shards: number}} Node
  * @typedef {{id: string, client: string, zone: string, weight: number, state: string, reachable: boolean,
  *            replicas: number, former: number, troubles: string[], 'to-fill': number, 'first-owned': number,
- *            version: string, 'disk-percent': number, 'copied-bytes': number, region?: string}} Member
+ *            version: string, 'disk-percent': number, 'copied-bytes': number, 'relayed-by': string,
+ *            region?: string}} Member
  * @typedef {{name: string, severity: string, member: string, peer: string, text: string}} Finding
  * @typedef {{name: string, state: string, replicas: number, members: number, reachable: number}} Region
  * @typedef {{from: string, to: string, 'round-trip-us': number | null, 'lag-ms': number | null,

@@ -210,6 +210,7 @@ function memberNotes(state, member) {
     return [
         !member.reachable && member.id !== state.cluster.self && verdict?.heard_ms !== undefined
             ? `last seen ${duration(verdict.heard_ms)} ago` : '',
+        member['relayed-by'] ? `reached through ${member['relayed-by']}` : '',
         hints > 0 ? `this node holds ${counted(hints, 'write', 'writes')} for it` : '',
         isOtherVersion ? `uses protocol ${verdict.protocol}; this node uses ${own?.protocol ?? 'another'}` : '',
         ...new Set(state.cluster.findings.filter((finding) => finding.member === member.client && finding.name !== 'unreachable')
