@@ -21,7 +21,7 @@
 #include <stdio.h>
 
 enum { GRACE_S = 10, SERVING_S = 8, FAILING_S = 15, SETTLING_S = 3, RECOVERY_S_MAX = 300, HALF = 500000 };
-enum { OUTAGES = 2, OUTAGE_MS_MAX = 8000, BUSY_THINK_MS = 2, CALM_THINK_MS = 400 };
+enum { OUTAGES = 2, OUTAGE_MS_MAX = 8000, BUSY_THINK_MS = 2, STEADY_THINK_MS = 100, CALM_THINK_MS = 400 };
 /* The longest waits of a bystander. */
 enum { AFTER_CRASH_MS = 1000, AFTER_FAILURE_MS = 2000, BESIDE_SLOW_MACHINE_MS = 7000 };
 
@@ -279,6 +279,31 @@ static bool is_relayed(const struct node *from, const struct node *to) {
     return ring_find_member(shard->ring, to->id, &member) && peer_find_relay(shard, member, &relay);
 }
 
+/* The sum grows with every connection that the layers above the links see. */
+static uint64_t count_connections(const struct node *node) {
+    uint64_t count = 0;
+    for (uint32_t index = 0; index < node->shard_count; index++) {
+        LIST_FOR_EACH (const struct lane, lane, all, &node->shards[index].shard->lanes) {
+            count += lane->generation;
+        }
+    }
+    return count;
+}
+
+static void heal_link(struct machines *machines, const struct machine *from, const struct machine *to) {
+    const uint64_t connections = count_connections(from->node);
+    repair_all(machines);
+    for (uint32_t waited_s = 0; is_relayed(from->node, to->node) && !machines->run->world.failed; waited_s++) {
+        if (waited_s == PATH_HOLD_MS_MAX / 1000) {
+            fail(machines, "liveness: a link that has healed stays unused", from);
+        }
+        pass_s(machines, 1);
+    }
+    if (count_connections(from->node) != connections) {
+        fail(machines, "G32: the return to a healed link has lost a connection", from);
+    }
+}
+
 static void cut_and_heal_one_link(struct machines *machines) {
     struct feature_run *run = machines->run;
     const uint64_t first = rng_below(&run->rng, machines->count);
@@ -293,15 +318,10 @@ static void cut_and_heal_one_link(struct machines *machines) {
     bystanders_set_think_ms(bystanders, CALM_THINK_MS);
     pass_some_ms(run, 1000, OUTAGE_MS_MAX);
     if (!is_relayed(from->node, to->node) || !is_relayed(to->node, from->node)) {
-        fail(machines, "G35: no third node relays around a cut link", from);
+        fail(machines, "G32: no third node relays around a cut link", from);
     }
-    repair_all(machines);
-    for (uint32_t waited_s = 0; is_relayed(from->node, to->node) && !run->world.failed; waited_s++) {
-        if (waited_s == PATH_HOLD_MS_MAX / 1000) {
-            fail(machines, "liveness: a link that has healed stays unused", from);
-        }
-        pass_s(machines, 1);
-    }
+    bystanders_set_think_ms(bystanders, STEADY_THINK_MS);
+    heal_link(machines, from, to);
     bystanders_limit_waits(bystanders, AFTER_FAILURE_MS);
     bystanders_finish(bystanders);
 }

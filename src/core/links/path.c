@@ -151,7 +151,7 @@ static void dial_through_relay(struct shard *shard, struct lane *lane) {
 
 static bool resumes_in_vain(const struct lane *lane) {
     const struct link *attempt = lane->path.direct;
-    return attempt != NULL && attempt->resumes && !(is_tunnelled(lane->link) && !lane->link->silent);
+    return attempt != NULL && attempt->resumes && (!is_tunnelled(lane->link) || lane->link->is_missed);
 }
 
 static void on_review(struct shard *shard, struct alarm *alarm) {
