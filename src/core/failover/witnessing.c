@@ -17,6 +17,7 @@ struct witnessing {
     struct blob receipts;
     enum witness_state states[WITNESSES_MAX];
     struct member_index members[WITNESSES_MAX]; /* of the witnesses that were asked */
+    uint32_t generations[WITNESSES_MAX];        /* of the lanes to them, at that time */
     struct instant began;
     bool is_forced; /* its condition has been dropped */
 };
@@ -64,6 +65,11 @@ bool witnessing_is_possible(const struct shard *shard, const struct attempt *att
            find_witness(shard, attempt->witnesses[1], partition, &member);
 }
 
+static uint32_t lane_generation(const struct shard *shard, struct member_index member, struct partition partition) {
+    const struct lane *lane = shard->peers[member.value].lanes[0][peer_shard_of(shard, member, partition)];
+    return lane != NULL ? lane->generation : 0;
+}
+
 static bool ask(struct shard *shard, struct witnessing *witnessing, uint32_t index) {
     const struct witnessing_job *job = &witnessing->job;
     struct member_index *member = &witnessing->members[index];
@@ -76,6 +82,7 @@ static bool ask(struct shard *shard, struct witnessing *witnessing, uint32_t ind
         return false;
     }
     witnessing->states[index] = ASKED;
+    witnessing->generations[index] = lane_generation(shard, *member, job->partition);
     return true;
 }
 
@@ -90,12 +97,17 @@ static enum witness_verdict refusal_of(const struct witnessing *witnessing) {
     return witnessing->job.is_conditional ? WITNESS_DIFFERS : WITNESS_NOT_ASKED;
 }
 
-/* A silent witness may still answer. */
+/* A silent witness may still answer. A tunnel can replace a lost connection between two calls. */
 static void note_lost_witnesses(const struct shard *shard, struct witnessing *witnessing) {
     const struct partition partition = witnessing->job.partition;
     for (uint32_t i = 0; i < WITNESSES_MAX; i++) {
-        if (witnessing->states[i] == ASKED && !peer_still_answers(shard, witnessing->members[i], partition)) {
-            witnessing->states[i] = peer_is_silent(shard, witnessing->members[i], partition) ? ASKED : LOST;
+        if (witnessing->states[i] != ASKED) {
+            continue;
+        }
+        const struct member_index member = witnessing->members[i];
+        const bool is_replaced = lane_generation(shard, member, partition) != witnessing->generations[i];
+        if (is_replaced || !peer_still_answers(shard, member, partition)) {
+            witnessing->states[i] = !is_replaced && peer_is_silent(shard, member, partition) ? ASKED : LOST;
             witnessing->is_forced = true;
         }
     }
