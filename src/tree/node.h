@@ -80,7 +80,11 @@ static inline bool node_read(struct view node, size_t offset, struct node_entry 
     uint64_t suffix_bytes = node.data[offset + 1];
     uint64_t value_bytes = node.data[offset + 2];
     size_t suffix = offset + 3;
-    if (__builtin_expect((shared | suffix_bytes | value_bytes) >= 0x80, 0)) {
+    if (__builtin_expect((shared | suffix_bytes | value_bytes) < 0x80, 1)) {
+        /* Each size has one byte. */
+    } else if ((shared | suffix_bytes) < 0x80 && suffix < node.size && (uint8_t)(node.data[suffix] - 1) < 0x7f) {
+        value_bytes = (value_bytes & 0x7f) | (uint64_t)node.data[suffix++] << 7; /* as in most rows of a table */
+    } else {
         uint64_t sizes[3];
         suffix = node_read_sizes(node, offset, sizes);
         if (suffix == 0) {
