@@ -57,17 +57,17 @@ def transaction_rate(ports: list[int], clients: int, items: int, seconds: float)
     return request_rate(ports, clients, requests, seconds)
 
 
-def put_rate_beside_transactions(ports: list[int], table: str, seconds: float) -> float:
+def rates_beside_transactions(ports: list[int], table: str, seconds: float) -> tuple[float, float]:
+    """Returns the rate of the puts into the table, and that of the transactions."""
     with ProcessPoolExecutor(1) as other:
         transactions = other.submit(transaction_rate, ports, TRANSACTION_CLIENTS, WIDE_ITEMS, seconds)
         rate = request_rate(ports, PUT_CLIENTS, (("PutItem", put(table)) for _ in itertools.count()), seconds)
-        transactions.result()
-    return rate
+        return rate, transactions.result()
 
 
 def table_rates(ports: list[int], seconds: float) -> Comparisons:
     rates = {f"Transactions of {items} items: {CLIENTS} clients, beside one":
              (transaction_rate(ports, CLIENTS, items, seconds), transaction_rate(ports, 1, items, seconds))
              for items in (2, WIDE_ITEMS)}
-    same, other = (put_rate_beside_transactions(ports, table, seconds) for table in TABLES)
+    same, other = (rates_beside_transactions(ports, table, seconds)[0] for table in TABLES)
     return {**rates, "`PutItem` among wide transactions, beside another table": (same, other)}

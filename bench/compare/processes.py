@@ -137,6 +137,15 @@ class CpuTime:
                         self.storage_us += (int(stat[1][11]) + int(stat[1][12])) * TICK_US
 
 
+def tcp_bytes_sent(pids: list[int]) -> int:
+    """The payload that process trees have sent on the TCP connections that are still open. It needs `ss`."""
+    owners = [f"pid={pid}," for root in pids for pid, _ in tree(root)]
+    sockets = subprocess.run(["ss", "--tcp", "--info", "--processes", "--numeric", "--oneline"],
+                             capture_output=True, text=True, check=True).stdout.splitlines()
+    return sum(int(count) for line in sockets if any(owner in line for owner in owners)
+               for count in re.findall(r"bytes_sent:(\d+)", line))
+
+
 def resident_bytes(pids):
     total = 0
     for root in pids:
