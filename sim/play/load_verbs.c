@@ -11,6 +11,9 @@ struct load {
     uint64_t rounds;
     uint64_t busy_clients;
     struct instant ended;
+    uint64_t client_count;
+    struct load_client *clients;
+    uint64_t begun_rounds;
 };
 
 struct load_client {
@@ -43,6 +46,7 @@ static void send_next(struct world *world, struct world_event *event) {
     }
     if (client->unsent.size == 0) {
         client->unsent = client->load->requests;
+        client->load->begun_rounds++;
         client->round++;
         client->rounds_left--;
     }
@@ -123,20 +127,38 @@ static void set_number(struct player *player, const char *name, uint64_t number)
     play_set_variable(player, view_of_string(name), view_of_string(text));
 }
 
-static void run_load(struct player *player, struct view *line) {
-    const struct instant began = player->world.now;
-    const uint64_t deliveries = player->cluster.network.deliveries;
+static void start_load(struct player *player, struct view *line, struct load *ret_load) {
     const uint64_t count = play_take_number(player, line);
     const uint64_t rounds = play_take_number(player, line);
     const uint32_t nodes = play_take_nodes(player, line, ":");
-    struct load load = {player, play_take_until(line, "\n"), rounds, count, began};
-    if (nodes == 0 || load.requests.size == 0) {
+    *ret_load = (struct load){
+        .player = player, .requests = play_take_until(line, " beside "), .rounds = rounds, .ended = player->world.now};
+    if (nodes == 0 || ret_load->requests.size == 0) {
         play_fail(player, "a load is written as 'load CLIENTS ROUNDS NODES: REQUESTS'");
         return;
     }
-    struct load_client *clients = ARENA_ARRAY(&player->texts, struct load_client, count);
+    ret_load->busy_clients = ret_load->client_count = count;
+    ret_load->clients = ARENA_ARRAY(&player->texts, struct load_client, count);
     for (uint32_t i = 0; i < count; i++) {
-        start_client(&load, &clients[i], i, nodes);
+        start_client(ret_load, &ret_load->clients[i], i, nodes);
+    }
+}
+
+static void stop_load(struct load *load) {
+    for (uint32_t i = 0; i < load->client_count; i++) {
+        stop_client(&load->clients[i]);
+    }
+}
+
+static void run_load(struct player *player, struct view *line) {
+    const struct instant began = player->world.now;
+    const uint64_t deliveries = player->cluster.network.deliveries;
+    const uint64_t delivered_bytes = player->cluster.network.delivered_bytes;
+    struct load load;
+    struct load beside = {0};
+    start_load(player, line, &load);
+    if (line->size > 0) {
+        start_load(player, line, &beside);
     }
     for (uint32_t ms = 0; load.busy_clients > 0 && !player->world.failed; ms++) {
         play_pass_ms(player, 1);
@@ -144,11 +166,12 @@ static void run_load(struct player *player, struct view *line) {
             play_fail(player, "%" PRIu64 " clients have not finished", load.busy_clients);
         }
     }
-    for (uint32_t i = 0; i < count; i++) {
-        stop_client(&clients[i]);
-    }
+    stop_load(&load);
+    stop_load(&beside);
     set_number(player, "elapsed-us", (load.ended.ns - began.ns) / NS_PER_US);
     set_number(player, "messages", player->cluster.network.deliveries - deliveries);
+    set_number(player, "sent-bytes", player->cluster.network.delivered_bytes - delivered_bytes);
+    set_number(player, "rounds-beside", beside.begun_rounds);
 }
 
 /* Each step takes at least a microsecond, so that the order of events stays that of a real machine. */

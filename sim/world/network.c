@@ -207,6 +207,7 @@ static void deliver(struct world *world, struct world_event *event) {
     }
     end->is_within_message = delivery->has_more_packets;
     network->deliveries++;
+    network->delivered_bytes += delivery->bytes.size;
     world_note(world, "deliver", connection->number, delivery->to, blob_view(&delivery->bytes));
     if (end->node != NULL && delivery->kind == DELIVERY_END) {
         struct node *node = end->node;

@@ -68,7 +68,7 @@ struct network {
     struct list connections;
     struct pool connection_pool;
     struct pool delivery_pool;
-    uint64_t deliveries, lost, doubled;
+    uint64_t deliveries, delivered_bytes, lost, doubled;
     struct instant last_wait; /* when a delivery to an open end last had to wait for a partition or a pause */
     uint64_t next_connection;
 };
