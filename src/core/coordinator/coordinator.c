@@ -17,6 +17,7 @@
 #include "coordinator/merge_write.h"
 #include "coordinator/moving_queues.h"
 #include "coordinator/node_reads.h"
+#include "coordinator/write_turns.h"
 #include "coordinator/optimistic.h"
 #include "coordinator/proposals.h"
 #include "coordinator/read.h"
@@ -42,6 +43,7 @@ void coordinator_init(struct shard *shard) {
     struct coordinator *coordinator = shard->coordinator;
     map_init(&coordinator->requests, 1024);
     map_init(&coordinator->key_locks, 64);
+    write_turns_init(shard, request_queue_again);
     map_init(&coordinator->retired_actors, 16);
     pool_init(&coordinator->request_pool, sizeof(struct request), 64);
     pool_init(&coordinator->key_lock_pool, sizeof(struct key_lock), 32);
@@ -77,6 +79,7 @@ void coordinator_release(struct shard *shard) {
     }
     map_release(&coordinator->requests);
     map_release(&coordinator->key_locks);
+    write_turns_release(shard);
     map_release(&coordinator->retired_actors);
     pool_release(&coordinator->request_pool);
     pool_release(&coordinator->key_lock_pool);

@@ -62,6 +62,8 @@ struct coordinator {
     uint64_t large_bytes;    /* of the large values that are being written */
 
     struct map key_locks; /* by hash of key */
+    struct map write_turns;
+    void (*after_write_turn)(struct shard *shard, struct request *request);
     struct pool key_lock_pool;
     struct map retired_actors; /* by hash of key */
     struct pool retired_actor_pool;

@@ -1,5 +1,5 @@
 /* A request that reads before it writes locks its key at the coordinator. Later requests for the key queue behind it in
- * their order of arrival, except after a transaction with a footprint (wire/operation.h). Of the transactions that hold
+ * their order of arrival, except after a transaction with a footprint (write_turns.h). Of the transactions that hold
  * no other lock, the oldest goes first. A lock exists only while it has a holder or a queue.
  *
  * This module keeps the locks and decides who must wait. lifecycle.c starts the requests whose turn has come. */

@@ -1,5 +1,6 @@
 #include "coordinator/lifecycle.h"
 
+#include "coordinator/write_turns.h"
 #include "base/mutant.h"
 #include "coordinator/batch.h"
 #include "coordinator/commit_waits.h"
@@ -151,6 +152,13 @@ void request_enter(struct shard *shard, struct request *request) {
 }
 
 void request_queue_or_enter(struct shard *shard, struct request *request, struct key_lock *lock) {
+    const enum turn_verdict verdict = write_turns_judge(shard, request);
+    if (verdict == TURN_REFUSES) {
+        request_finish_with(shard, request, OUTCOME_UNCHANGED, "");
+    }
+    if (verdict != TURN_ADMITS) {
+        return;
+    }
     if (lock != NULL) {
         request->was_queued = true;
         list_push_back(&lock->queue, &request->waiting);
@@ -306,10 +314,10 @@ static struct view release(struct shard *shard, struct request *request) {
     if (request->lock.may_be_in_record && request->write.round == 0) {
         locks_give_up_dots(shard, request);
     }
-    /* The parts of such a key are unrelated, so a single write should wait for one transaction at most. The writes that
-     * have gathered share one round, and then the next transaction has its turn. */
+    struct list yielding;
+    list_init(&yielding);
     if (holds_key && request->operation.kind == OPERATION_LOCK && request->operation.footprint != 0) {
-        key_lock_put_transactions_last(key_lock_find(shard, key));
+        write_turns_on_unlock(shard, request, &yielding);
     }
     shard->coordinator->confirming_bytes -= request->agreement.result.size;
     const bool delays_write = request->write.delays_unlocked_write;
@@ -319,6 +327,9 @@ static struct view release(struct shard *shard, struct request *request) {
     }
     if (holds_key) {
         release_key(shard, key, is_in_time);
+    }
+    LIST_DRAIN (struct request, transaction, waiting, &yielding) {
+        request_queue_again(shard, transaction);
     }
     return key;
 }
