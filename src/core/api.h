@@ -252,10 +252,17 @@ void core_visit_long_runs(struct shard *shard, const struct program *program,
 
 /* ---- events ---- */
 
+/* The sender of an OPERATION_CALL. It is a plain value, which only the core interprets. */
+struct core_caller {
+    uint64_t words[8];
+};
+
 /* Every function is optional. */
 struct core_listener {
     void *self;
     void (*on_tick)(void *self);
+    /* After core_await_turn_end(). The operations that it submits leave with the output of this turn. */
+    void (*on_turn_end)(void *self);
     /* Takes the garbage-collection epoch at each tick. Returns the oldest one whose tombstones must be kept. */
     uint64_t (*oldest_epoch)(void *self, uint64_t epoch);
     void (*on_memory_poll)(void *self);
@@ -265,17 +272,24 @@ struct core_listener {
     void (*on_users_revoked)(void *self);
     /* Records of keyspace events, and the flags of the channels on which they are published. */
     void (*on_key_events)(void *self, struct view records, uint32_t channels);
-    /* This replica is storing a change of a collection with an internal key. The listener must not call the core. */
+    /* This replica is storing a change of a collection with an internal key. The listener must submit nothing. */
     void (*on_rows_stored)(void *self, struct view key);
     /* Delivers a message, unless `only_counts`. Returns its number of subscribers here. */
     uint32_t (*on_published)(void *self, const struct message_publish *message, bool only_counts);
     void (*on_note)(void *self, uint32_t from_shard, struct view note);
     /* Appends the answer to one of wire/thread_question.h, or returns false if the question is not for it. */
     bool (*on_question)(void *self, struct view question, struct buffer *answer);
+    /* Takes an OPERATION_CALL, and must answer it within two ticks unless the shard stops. At most one listener has it.
+     */
+    void (*on_call)(void *self, const struct core_caller *caller, struct view key, struct view value);
 };
 
 /* The listener is told the present version of every table before this returns. */
 void core_add_listener(struct shard *shard, const struct core_listener *listener);
+/* Asks for one call of the listeners' `on_turn_end`. */
+void core_await_turn_end(struct shard *shard);
+/* The reply becomes the `object` of the call's result. */
+void core_answer_call(struct shard *shard, const struct core_caller *caller, struct view reply);
 /* Sends the note to the listeners of another shard of this node. */
 void core_send_note(struct shard *shard, uint32_t to_shard, struct view note);
 

@@ -32,6 +32,7 @@ typedef void operation_server(struct shard *shard, const struct operation *opera
 static operation_server *const servers[OPERATION_KIND_COUNT] = {
     [OPERATION_STORE] = transactions_begin,
     [OPERATION_PROGRAM] = transaction_queue_submit,
+    [OPERATION_CALL] = listeners_call,
     [OPERATION_INSPECT] = coordinator_begin_inspection,
     [OPERATION_READ_NODES] = node_reads_answer,
     [OPERATION_TRANSFER_STEP] = node_reads_answer,

@@ -181,7 +181,7 @@ void shard_tick(struct shard *shard, struct moment moment) {
 }
 
 bool shard_awaits_end_of_turn(const struct shard *shard) {
-    return !list_empty(&shard->leaders->ready) ||
+    return !list_empty(&shard->leaders->ready) || timer_is_scheduled(&shard->listeners.turn_end.timer) ||
            (shard_has_ready_work(shard) && run_queue_has_time(&shard->load.queue));
 }
 
@@ -200,6 +200,7 @@ void shard_report_turn(struct shard *shard, uint64_t work_ns, uint64_t took_ns, 
 void shard_end_turn(struct shard *shard, struct moment moment) {
     run_flows(shard, moment);
     shard_step_begin(shard, moment);
+    listeners_end_turn(shard);
     leaders_run(shard);
     tracking_end_step(shard);
 }

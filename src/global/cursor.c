@@ -55,7 +55,6 @@ struct bucket_cursors cursors_read(const struct bucket *bucket) {
 
 /* A replica that is only planned needs no change rows, because it begins with a resync. */
 static bool trim_changes(struct bucket *bucket, const struct bucket_cursors *cursors) {
-    enum { REMOVED_ROWS_MAX = 1024 };
     const struct replica_set *set = &bucket->table->replicas;
     uint64_t shipped = bucket->state.stamps.sequence;
     for (uint32_t place = 0; place < set->count; place++) {
@@ -69,7 +68,7 @@ static bool trim_changes(struct bucket *bucket, const struct bucket_cursors *cur
     if (count > 0) {
         rows_add_removal(&bucket->changes, range.first, range.end);
     }
-    return count > REMOVED_ROWS_MAX;
+    return count > ROWS_REMOVED_MAX;
 }
 
 bool cursors_store(struct bucket *bucket, struct bucket_cursors *cursors, uint32_t place,

@@ -205,7 +205,7 @@ static bool run_step(struct sender *sender, const struct table *table, uint32_t 
     start_waiting(sender->queue);
     sender->has_backlog = read.has_more || read.changes.size > FRESH_READ_BYTES;
     if (read.has_outbox) { /* no client waits for the index rows of received versions */
-        tables_start_upkeep(sender->senders->tables, table, bucket);
+        tables_start_delivery(sender->senders->tables, table, bucket);
     }
     sender->behind_since_ms = sender->behind_since_ms != 0 ? sender->behind_since_ms : read.oldest_ms;
     if (read.status != BUCKET_DONE || !send_to_peer(sender, table, bucket, &read)) {

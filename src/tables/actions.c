@@ -2,8 +2,8 @@
  *
  *     text   = sized token, varint tables, sized schema*, [sized routes], action*
  *     action = varint table, u8 kind, u8 wants, item, condition, update
- *     reply  = u8 status, (u8 verdict, sized problem, old, new, varint size, u8 has outbox, u8 count, varint units*)*,
- *              [the whole outbox, as in types/rows.h]
+ *     reply  = u8 status, (u8 verdict, sized problem, old, new, varint size, varint outbox end, u8 count, varint
+ * units*)*
  *
  * A schema has no directory. If any table grows, the routes give the place of each action's bucket among the keys.
  */
@@ -17,7 +17,7 @@
 #include "tables/tokens.h"
 
 /* These bits are part of the digest that is stored with a token, so their values must not change. */
-enum { WANTS_OLD = 1, WANTS_NEW = 2, WANTS_EXISTING_KEPT = 4, WANTS_OUTBOX = 8 };
+enum { WANTS_OLD = 1, WANTS_NEW = 2, WANTS_EXISTING_KEPT = 4 };
 enum { ITEMS_PER_READ = ACTIONS_BYTES_MAX / ITEM_BYTES_MAX };
 /* How many copies of its items a run holds in memory, and how many of its writes the node holds until they are stored.
  */
@@ -82,9 +82,8 @@ struct operation actions_operation(struct action *const *actions, size_t count, 
         footprint |= item_footprint(action->table, action->item);
         write_varint(&encoded, schema);
         write_u8(&encoded, (uint8_t)action->kind);
-        write_u8(&encoded,
-                 (uint8_t)((action->wants_old ? WANTS_OLD : 0) | (action->wants_new ? WANTS_NEW : 0) |
-                           (action->keeps_existing ? WANTS_EXISTING_KEPT : 0) | (token.size == 0 ? WANTS_OUTBOX : 0)));
+        write_u8(&encoded, (uint8_t)((action->wants_old ? WANTS_OLD : 0) | (action->wants_new ? WANTS_NEW : 0) |
+                                     (action->keeps_existing ? WANTS_EXISTING_KEPT : 0)));
         attribute_write(&encoded, action->item);
         expression_write(&encoded, action->condition);
         expression_write(&encoded, action->update);
@@ -120,13 +119,12 @@ bool actions_take_reply(struct action *const *actions, size_t count, struct view
         result->old = attribute_read(&reader);
         result->new = attribute_read(&reader);
         result->size = (size_t)read_varint(&reader);
-        result->has_outbox = read_u8(&reader) != 0;
+        result->outbox_end = read_varint(&reader);
         const uint8_t index_count = read_u8(&reader);
         for (uint32_t index = 0; index < index_count && index < INDEXES_MAX; index++) {
             result->units[index] = (uint32_t)read_varint(&reader);
         }
     }
-    actions[0]->result.outbox = read_bytes(&reader, reader_left(&reader));
     return reader_finished(&reader);
 }
 
@@ -149,7 +147,6 @@ struct run {
     struct bucket **buckets;
     size_t bucket_count;
     bool limits_stored_bytes;
-    bool wants_outbox;
     size_t item_bytes;
     bool has_changes;
 };
@@ -187,7 +184,6 @@ static bool decode(struct run *run) {
                                 .wants_old = (wants & WANTS_OLD) != 0,
                                 .wants_new = (wants & WANTS_NEW) != 0,
                                 .keeps_existing = (wants & WANTS_EXISTING_KEPT) != 0};
-        run->wants_outbox = (wants & WANTS_OUTBOX) != 0;
         action.item = attribute_read(&reader);
         action.condition = expression_read(&reader, arena);
         action.update = expression_read(&reader, arena);
@@ -265,7 +261,7 @@ static void write_result(struct buffer *reply, const struct step *step) {
     attribute_write(reply, action->wants_old ? action->result.old : NO_ATTRIBUTE);
     attribute_write(reply, action->wants_new ? action->result.new : NO_ATTRIBUTE);
     write_varint(reply, action->result.size);
-    write_u8(reply, bucket_has_outbox(step->bucket) ? 1 : 0);
+    write_varint(reply, action->result.outbox_end);
     write_u8(reply, (uint8_t)action->table->index_count);
     for (uint32_t i = 0; i < action->table->index_count; i++) {
         write_varint(reply, action->result.units[i]);
@@ -365,7 +361,10 @@ static enum bucket_status change_items(struct run *run) {
     for (struct step *step = run->steps; step < run->steps + run->count; step++) {
         struct action_result *result = &step->action.result;
         const size_t before = buffer_size(&step->bucket->changes);
+        const struct outbox_mark *tail = &step->bucket->state.outbox_tail;
+        const uint64_t sequence = tail->sequence;
         bucket_change_item(step->bucket, result->old, result->new, false, result->units);
+        result->outbox_end = tail->sequence != sequence ? tail->sequence : 0;
         if (table_is_global(step->action.table)) {
             stamp_write(step);
         }
@@ -469,17 +468,11 @@ static enum bucket_status decide(struct run *run) {
     return status == BUCKET_DONE && has_failed ? BUCKET_REJECTED : status;
 }
 
-/* The sender of a write to one bucket gets a short outbox with the reply, and need not ask for it. */
-static void close_bucket(const struct run *run, struct bucket *bucket, bool writes,
-                         const struct delivered_marks *marks) {
+static void close_bucket(struct bucket *bucket, bool writes, const struct delivered_marks *marks) {
     if (writes && bucket_has_outbox(bucket)) {
         outbox_trim(bucket, delivered_marks_get(marks, bucket->key));
     }
     bucket_close(bucket, writes);
-    if (writes && run->wants_outbox && run->bucket_count == 1 &&
-        outbox_is_short(bucket->state.outbox_head, bucket->state.outbox_tail)) {
-        outbox_write_start(bucket, OUTBOX_SHORT_ENTRIES);
-    }
 }
 
 static enum bucket_status admit_deletions(const struct run *run, struct copy_pace *pace) {
@@ -518,7 +511,7 @@ void actions_run(const struct program_call *call, struct program_notes *notes) {
     for (size_t i = 0; i < run.bucket_count; i++) {
         struct bucket *bucket = run.buckets[i];
         const bool stores_time = run.has_changes && bucket->change_us != 0;
-        close_bucket(&run, bucket, status == BUCKET_DONE && (buffer_size(&bucket->changes) > 0 || stores_time),
+        close_bucket(bucket, status == BUCKET_DONE && (buffer_size(&bucket->changes) > 0 || stores_time),
                      &notes->marks);
         notes->expiry_credit += (uint64_t)CREDIT_PER_EXPIRY * bucket->new_expiries;
     }

@@ -302,7 +302,8 @@ static uint32_t write_units(struct attribute item) {
 /* What one change of an item does to the global indexes. */
 struct outbox_draft {
     struct buffer changes;
-    bool needs_item;
+    const struct table_index *put_indexes[INDEXES_MAX]; /* that get a row */
+    size_t put_count;
 };
 
 /* Returns the write units of the index. */
@@ -326,7 +327,7 @@ static uint32_t change_index(struct bucket *bucket, const struct table_index *in
     }
     if (index->kind == INDEX_GLOBAL && puts) {
         index_change_write(&draft->changes, &(struct index_change){index->id, to, false});
-        draft->needs_item = true;
+        draft->put_indexes[draft->put_count++] = index;
     }
     return (removes ? write_units(before) : 0) + (puts ? write_units(after) : 0);
 }
@@ -334,8 +335,10 @@ static uint32_t change_index(struct bucket *bucket, const struct table_index *in
 static void add_to_outbox(struct bucket *bucket, struct outbox_draft *draft, struct attribute item) {
     struct arena *arena = bucket->call->memory;
     struct outbox_mark *tail = &bucket->state.outbox_tail;
-    struct outbox_entry entry = {.item = draft->needs_item ? item : NO_ATTRIBUTE,
-                                 .changes = arena_adopt(arena, &draft->changes)};
+    struct outbox_entry entry = {.item = NO_ATTRIBUTE, .changes = arena_adopt(arena, &draft->changes)};
+    if (draft->put_count > 0) {
+        entry.item = item_in_indexes(bucket->table, draft->put_indexes, draft->put_count, item, arena);
+    }
     if (entry.changes.size > 0) {
         tail->offset += entry.changes.size + entry.item.bytes.size;
         entry.end_offset = tail->offset;

@@ -86,7 +86,7 @@ struct result upkeep_everywhere(struct task *task, const struct table *table, co
         if (result->outcome != OUTCOME_DONE) {
             return *result;
         }
-        if (program_status(result->object) != BUCKET_DONE || !upkeep_take_reply(result->object, task->arena, &reply)) {
+        if (program_status(result->object) != BUCKET_DONE || !upkeep_take_reply(result->object, &reply)) {
             return outdated;
         }
         ret_states[bucket] = reply.state;

@@ -1,151 +1,257 @@
-/* Takes the entries of a bucket's outbox to the buckets of the global indexes. */
-#include "tables/jobs.h"
+#include "tables/delivery.h"
 
-#include "items/text.h"
-#include "tables/records.h"
+#include "base/heap.h"
+#include "base/numbers.h"
+#include "tables/delivery_pass.h"
 
-/* The changes for each bucket of each index. */
-struct parcels {
-    struct buffer *of_index[INDEXES_MAX];
-    size_t count; /* that are not empty */
-    bool adds_rows;
+/* A pass holds a page of the outbox, and a copy of it for each index. */
+enum { RUNNING_MAX = 32 };
+enum { KNOWN_MS = 2 * SWEEP_MS };
+
+enum delivery_state { DELIVERY_IDLE, DELIVERY_QUEUED, DELIVERY_RUNNING };
+
+struct known_bucket {
+    struct map_node node;
+    struct list_node queued;
+    struct tables *tables;
+    enum delivery_state state;
+    bool needs_pass; /* something has happened since the last pass began */
+    enum pass_end end;
+    struct task task;
+    struct list callers;
+    struct instant known_until;
+    struct buffer key;
+    struct buffer table; /* its stored name. A backup can take the bucket over */
+    uint32_t bucket;
 };
 
-/* The deliverer's schema is no older than the entry, so an index that it lacks has been deleted. */
-static void add_entry(struct parcels *parcels, const struct table *table, struct row row, struct arena *arena) {
-    const struct outbox_entry entry = outbox_entry_decode(row.value);
-    struct index_change change;
-    for (struct reader changes = reader_of(entry.changes); index_change_read(&changes, &change);) {
-        for (uint32_t i = 1; i < table->index_count; i++) {
-            const struct table_index *index = &table->indexes[i];
-            if (!index_is_live_global(index) || index->id != change.index_id) {
-                continue;
-            }
-            if (parcels->of_index[i] == NULL) {
-                const size_t bytes = directory_count(table, index) * sizeof(struct buffer);
-                parcels->of_index[i] = arena_take_zeroed(arena, bytes);
-            }
-            const uint32_t target = directory_find(table, index, row_hash(change.row)).bucket;
-            struct buffer *parcel = &parcels->of_index[i][target];
-            parcels->count += buffer_size(parcel) == 0 ? 1 : 0;
-            parcels->adds_rows |= !change.removes;
-            delivery_add(parcel, row_number(row.name, 0), change.row,
-                         change.removes ? VIEW("") : item_in_index(table, index, entry.item, arena).bytes);
+struct waiting_caller {
+    struct list_node link;
+    struct core_caller caller;
+    uint64_t end;
+    struct instant until;
+    struct outbox_mark answer;
+};
+
+/* ---- for the caller ---- */
+
+bool delivery_await(struct task *task, const struct table *table, uint32_t bucket, uint64_t end,
+                    struct outbox_mark *mark) {
+    struct buffer value = {0};
+    write_varint(&value, bucket);
+    write_varint(&value, end);
+    write_bytes(&value, table->name);
+    struct submission call = {.operation = {.kind = OPERATION_CALL,
+                                            .flags = OPERATION_AT_FIRST,
+                                            .key = bucket_key(table, table_primary(table), bucket, task->arena),
+                                            .value = arena_adopt(task->arena, &value)}};
+    bool is_stalled;
+    do {
+        task_renew(task);
+        task_submit(task, &call, 1);
+        struct reader reader = reader_of(call.result.object);
+        is_stalled = read_u8(&reader) != 0;
+        struct outbox_mark heard = {.sequence = read_varint(&reader)};
+        heard.offset = read_varint(&reader);
+        if (call.result.outcome != OUTCOME_DONE || !reader_finished(&reader)) {
+            return false;
+        }
+        *mark = heard;
+    } while (!is_stalled && mark->sequence < end);
+    return mark->sequence >= end;
+}
+
+/* ---- answers ---- */
+
+static struct outbox_mark mark_of(const struct known_bucket *known) {
+    return delivered_marks_get(&known->tables->notes.marks, buffer_view(&known->key));
+}
+
+static void answer(struct tables *tables, const struct core_caller *caller, struct outbox_mark mark, bool is_stalled) {
+    struct buffer reply = {0};
+    write_u8(&reply, is_stalled ? 1 : 0);
+    write_varint(&reply, mark.sequence);
+    write_varint(&reply, mark.offset);
+    if (!tables->scheduler.is_stopping) {
+        core_answer_call(tables->scheduler.core, caller, buffer_view(&reply));
+    }
+    buffer_release(&reply);
+}
+
+/* Moves the callers to the list whose entries are delivered, or whose time is over at `now`. */
+static void take_callers(struct known_bucket *known, struct instant now, struct list *taken) {
+    const struct outbox_mark mark = list_empty(&known->callers) ? (struct outbox_mark){0} : mark_of(known);
+    LIST_FOR_EACH_SAFE (struct waiting_caller, waiting, link, &known->callers) {
+        if (waiting->end <= mark.sequence || waiting->until.ns <= now.ns) {
+            waiting->answer = mark;
+            list_remove(&waiting->link);
+            list_push_back(taken, &waiting->link);
         }
     }
 }
 
-/* Removals must not wait for space, nor behind rows that do. While the source refuses clients, those rows can only be
- * the few that it had admitted before, so they may use the last reserve too. */
-static bool may_use_reserve(const struct task *task, const struct table *table, uint32_t source, bool adds_rows) {
-    const struct view key = bucket_key(table, table_primary(table), source, task->arena);
-    return !adds_rows || core_deletion_room(task->scheduler->core, key) != UINT64_MAX;
+/* A caller in this shard can call again at once, so the list must not be that of a bucket. */
+static void answer_callers(struct tables *tables, struct list *callers, bool is_stalled) {
+    LIST_DRAIN (struct waiting_caller, waiting, link, callers) {
+        answer(tables, &waiting->caller, waiting->answer, is_stalled);
+        heap_give(waiting);
+    }
 }
 
-/* The buckets that serve the reads of an index during its rebuild get the changes too, unless they refuse them. Returns
- * BUCKET_OLD_SCHEMA if another target has split. */
-static enum bucket_status deliver(struct task *task, const struct table *table, uint32_t source,
-                                  struct row_page entries) {
-    struct parcels parcels = {0};
-    for (uint32_t i = 0; i < entries.count; i++) {
-        add_entry(&parcels, table, entries.rows[i], task->arena);
+/* ---- passes ---- */
+
+static void want_pass(struct known_bucket *known) {
+    known->needs_pass = true;
+    if (known->state == DELIVERY_IDLE) {
+        known->state = DELIVERY_QUEUED;
+        list_push_back(&known->tables->deliveries.queued, &known->queued);
     }
-    struct submission *deliveries =
-        ARENA_ARRAY(task->arena, struct submission, parcels.count * (table->retired_ids.size > 0 ? 2 : 1));
-    size_t count = 0;
-    size_t all_count = parcels.count;
-    for (uint32_t i = 1; i < table->index_count; i++) {
-        for (uint32_t bucket = 0; parcels.of_index[i] != NULL && bucket < directory_count(table, &table->indexes[i]);
-             bucket++) {
-            struct buffer *parcel = &parcels.of_index[i][bucket];
-            if (buffer_size(parcel) == 0) {
-                continue;
-            }
-            struct view key = bucket_key(table, &table->indexes[i], bucket, task->arena);
-            deliveries[count++].operation = delivery_operation(key, source, buffer_view(parcel), task->arena);
-            if (table->indexes[i].previous_id != 0) {
-                key = bucket_key_for_reads(table, &table->indexes[i], bucket, task->arena);
-                deliveries[all_count++].operation = delivery_operation(key, source, buffer_view(parcel), task->arena);
-            }
-            buffer_release(parcel);
+}
+
+static void run_pass(struct task *task) {
+    struct known_bucket *known = CONTAINER_OF(task, struct known_bucket, task);
+    struct delivery_pass pass = {.key = buffer_view(&known->key),
+                                 .table = arena_copy(task->arena, buffer_view(&known->table)),
+                                 .bucket = known->bucket};
+    LIST_FOR_EACH (const struct waiting_caller, waiting, link, &known->callers) {
+        pass.wanted_end = max_u64(pass.wanted_end, waiting->end);
+    }
+    known->needs_pass = false;
+    known->end = delivery_pass_run(known->tables, task, &pass);
+}
+
+/* After a stall, the next write or sweep tries again. */
+static void finish_pass(struct task *task) {
+    struct known_bucket *known = CONTAINER_OF(task, struct known_bucket, task);
+    struct tables *tables = known->tables;
+    const bool is_stalled = known->end == PASS_STALLS;
+    struct list served;
+    ENSURE(known->state == DELIVERY_RUNNING && tables->deliveries.running > 0);
+    list_init(&served);
+    take_callers(known, (struct instant){is_stalled ? UINT64_MAX : 0}, &served);
+    known->state = DELIVERY_IDLE;
+    tables->deliveries.running--;
+    if (known->needs_pass || known->end == PASS_LEAVES_ENTRIES || !list_empty(&known->callers)) {
+        want_pass(known);
+    }
+    answer_callers(tables, &served, is_stalled);
+    delivery_start_queued(tables);
+}
+
+void delivery_start_queued(struct tables *tables) {
+    struct delivery_queue *deliveries = &tables->deliveries;
+    struct list_node *node;
+    if (deliveries->is_starting || tables->scheduler.is_stopping) {
+        return;
+    }
+    deliveries->is_starting = true;
+    while (deliveries->running < RUNNING_MAX && (node = list_take_first(&deliveries->queued)) != NULL) {
+        struct known_bucket *known = CONTAINER_OF(node, struct known_bucket, queued);
+        ENSURE(known->state == DELIVERY_QUEUED);
+        deliveries->running++;
+        known->state = DELIVERY_RUNNING;
+        known->end = PASS_STALLS; /* a task can finish without having run */
+        known->task = (struct task){.run = run_pass, .finish = finish_pass};
+        task_start(&tables->scheduler, &known->task);
+    }
+    deliveries->is_starting = false;
+}
+
+/* ---- known buckets ---- */
+
+static struct known_bucket *find_known(const struct delivery_queue *deliveries, struct view key) {
+    MAP_FOR_EACH_MATCH (struct known_bucket, known, node, &deliveries->known, hash64(key, 0)) {
+        if (view_equal(buffer_view(&known->key), key)) {
+            return known;
         }
     }
-    const bool uses_reserve = may_use_reserve(task, table, source, parcels.adds_rows);
-    for (size_t i = 0; i < all_count; i++) {
-        deliveries[i].operation.flags |= uses_reserve ? OPERATION_ALLOWS_OOM : 0U;
+    return NULL;
+}
+
+static struct known_bucket *known_new(struct tables *tables, struct view key) {
+    struct known_bucket *known = heap_take_zeroed(sizeof(*known));
+    known->tables = tables;
+    list_init(&known->callers);
+    buffer_set(&known->key, key);
+    map_insert(&tables->deliveries.known, &known->node, hash64(key, 0));
+    return known;
+}
+
+static void known_free(struct delivery_queue *deliveries, struct known_bucket *known) {
+    ENSURE(known->state != DELIVERY_RUNNING);
+    LIST_DRAIN (struct waiting_caller, waiting, link, &known->callers) {
+        heap_give(waiting);
     }
-    task_submit(task, deliveries, all_count);
-    for (size_t i = 0; i < all_count; i++) {
-        if (deliveries[i].result.outcome != OUTCOME_DONE) {
-            return BUCKET_BROKEN;
+    map_remove(&deliveries->known, &known->node);
+    buffer_release(&known->key);
+    buffer_release(&known->table);
+    heap_give(known);
+}
+
+void delivery_take_call(struct tables *tables, const struct core_caller *caller, struct view key, struct view call) {
+    const struct instant now = core_moment(tables->scheduler.core).now;
+    struct reader reader = reader_of(call);
+    const uint64_t bucket = read_varint(&reader);
+    const uint64_t end = read_varint(&reader);
+    const struct view table = read_bytes(&reader, reader_left(&reader));
+    if (reader.failed || bucket >= BUCKETS_MAX || table.size == 0 || table.size > STORED_NAME_BYTES_MAX) {
+        answer(tables, caller, (struct outbox_mark){0}, true);
+        return;
+    }
+    struct known_bucket *known = find_known(&tables->deliveries, key);
+    known = known != NULL ? known : known_new(tables, key);
+    known->known_until = instant_after_ms(now, KNOWN_MS);
+    known->bucket = (uint32_t)bucket;
+    buffer_set(&known->table, table);
+    const struct outbox_mark mark = mark_of(known);
+    if (end == 0 || (mark.sequence < end && known->state == DELIVERY_IDLE)) {
+        want_pass(known);
+    }
+    if (mark.sequence >= end) {
+        answer(tables, caller, mark, false);
+    } else {
+        struct waiting_caller *waiting = heap_take(sizeof(*waiting));
+        *waiting =
+            (struct waiting_caller){.caller = *caller, .end = end, .until = instant_after_ms(now, DELIVERY_WAIT_MS)};
+        list_push_back(&known->callers, &waiting->link);
+    }
+    delivery_start_queued(tables);
+}
+
+void delivery_note_change(struct tables *tables, struct view key) {
+    struct known_bucket *known = tables->deliveries.known.size > 0 ? find_known(&tables->deliveries, key) : NULL;
+    if (known != NULL && sweep_covers(tables->scheduler.core, key)) {
+        want_pass(known);
+        core_await_turn_end(tables->scheduler.core);
+    }
+}
+
+void delivery_tick(struct tables *tables) {
+    const struct instant now = core_moment(tables->scheduler.core).now;
+    struct map_cursor cursor = {0};
+    struct list late;
+    list_init(&late);
+    for (struct map_node *node; (node = map_each(&tables->deliveries.known, &cursor)) != NULL;) {
+        struct known_bucket *known = CONTAINER_OF(node, struct known_bucket, node);
+        ENSURE(known->state != DELIVERY_IDLE || list_empty(&known->callers));
+        take_callers(known, now, &late);
+        if (known->state == DELIVERY_IDLE && known->known_until.ns <= now.ns) {
+            known_free(&tables->deliveries, known);
         }
-        if (i < count && program_status(deliveries[i].result.object) == BUCKET_OLD_SCHEMA) {
-            return BUCKET_OLD_SCHEMA;
-        }
     }
-    return BUCKET_DONE;
+    answer_callers(tables, &late, false);
 }
 
-static bool deliver_and_mark(struct tables *tables, struct task *task, const struct table *table, uint32_t source,
-                             struct row_page entries, struct outbox_mark *ret_mark) {
-    enum bucket_status status = deliver(task, table, source, entries);
-    struct table *latest = NULL;
-    if (status == BUCKET_OLD_SCHEMA &&
-        catalogue_read(&tables->catalogue, task, table->name, &latest).outcome == OUTCOME_DONE && latest != NULL) {
-        status = deliver(task, latest, source, entries);
-    }
-    if (status != BUCKET_DONE) {
-        return false;
-    }
-    const struct row last = entries.rows[entries.count - 1];
-    *ret_mark = (struct outbox_mark){row_number(last.name, 0) + 1, outbox_entry_decode(last.value).end_offset};
-    tables->counts.delivered += entries.count;
-    return true;
+void delivery_queue_init(struct delivery_queue *deliveries) {
+    *deliveries = (struct delivery_queue){0};
+    map_init(&deliveries->known, 0);
+    list_init(&deliveries->queued);
 }
 
-struct upkeep_progress upkeep_step(struct tables *tables, struct task *task, const struct table *table, uint32_t bucket,
-                                   struct upkeep_request *request) {
-    const struct upkeep_progress failure = {.has_failed = true};
-    struct submission step = {.operation = upkeep_operation(table, bucket, request, task->arena)};
-    struct upkeep_reply reply;
-    task_submit(task, &step, 1);
-    const enum bucket_status status =
-        step.result.outcome == OUTCOME_DONE ? program_status(step.result.object) : BUCKET_BROKEN;
-    if (status == BUCKET_OLD_SCHEMA) {
-        struct table *latest;
-        const bool has_read = catalogue_read(&tables->catalogue, task, table->name, &latest).outcome == OUTCOME_DONE;
-        return has_read && latest != NULL && latest->version > table->version
-                   ? (struct upkeep_progress){.needs_step = true}
-                   : failure;
+void delivery_queue_release(struct delivery_queue *deliveries) {
+    struct map_cursor cursor = {0};
+    for (struct map_node *node; (node = map_each(&deliveries->known, &cursor)) != NULL;) {
+        known_free(deliveries, CONTAINER_OF(node, struct known_bucket, node));
     }
-    if (status != BUCKET_DONE || !upkeep_take_reply(step.result.object, task->arena, &reply)) {
-        return failure;
-    }
-    tables->counts.expired += reply.expired;
-    if (reply.outbox.count == 0) {
-        return (struct upkeep_progress){.has_bulk_work = reply.has_more};
-    }
-    return deliver_and_mark(tables, task, table, bucket, reply.outbox, &request->delivered)
-               ? (struct upkeep_progress){.needs_step = true, .has_bulk_work = reply.has_more}
-               : failure;
-}
-
-/* The bucket's coordinator is usually its leader, and then needs no step to learn of the delivery. */
-struct upkeep_progress upkeep_deliver(struct tables *tables, struct task *task, const struct written_bucket *written,
-                                      struct upkeep_request *request) {
-    const struct table *table = written->table;
-    const struct view key = bucket_key(table, table_primary(table), written->bucket, task->arena);
-    struct row_page entries;
-    if (!rows_decode(written->outbox, task->arena, &entries, 1)) {
-        return (struct upkeep_progress){.needs_step = true};
-    }
-    while (entries.count > 0 && row_number(entries.rows[0].name, 0) < request->delivered.sequence) {
-        entries.rows++;
-        entries.count--;
-    }
-    if (entries.count > 0 && !deliver_and_mark(tables, task, table, written->bucket, entries, &request->delivered)) {
-        return (struct upkeep_progress){.has_failed = true};
-    }
-    delivered_marks_set(&tables->notes.marks, key, request->delivered);
-    return (struct upkeep_progress){.needs_note = !sweep_covers(task->scheduler->core, key)};
+    map_release(&deliveries->known);
 }

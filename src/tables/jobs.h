@@ -5,20 +5,6 @@
 #include "tables/programs.h"
 #include "tables/tables.h"
 
-struct upkeep_progress {
-    bool has_failed;
-    bool needs_step;    /* to remove what was delivered, or because the schema has changed */
-    bool needs_note;    /* the bucket's leader has not heard of the delivery */
-    bool has_bulk_work; /* expired items or stream records to delete */
-};
-
-/* One step of a bucket's upkeep, and the delivery that follows from it. It advances the request for the next step. */
-struct upkeep_progress upkeep_step(struct tables *tables, struct task *task, const struct table *table, uint32_t bucket,
-                                   struct upkeep_request *request);
-/* Takes the place of a step, with the outbox that the reply to a write has brought. */
-struct upkeep_progress upkeep_deliver(struct tables *tables, struct task *task, const struct written_bucket *written,
-                                      struct upkeep_request *request);
-
 /* Runs one request at each bucket, or UPKEEP_ADOPTS if there are none. Returns OUTCOME_UNCHANGED if a later change has
  * overtaken the table's version. */
 struct result upkeep_everywhere(struct task *task, const struct table *table, const struct upkeep_request *requests,

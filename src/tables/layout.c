@@ -273,15 +273,23 @@ bool index_projects(const struct table *table, const struct table_index *index, 
     return index->projection == PROJECTS_ALL || index_has_key(index, name) || index_has_key(table_primary(table), name);
 }
 
-struct attribute item_in_index(const struct table *table, const struct table_index *index, struct attribute item,
-                               struct arena *arena) {
-    if (index->projection == PROJECTS_ALL || !attribute_exists(item)) {
+struct attribute item_in_indexes(const struct table *table, const struct table_index *const *indexes, size_t count,
+                                 struct attribute item, struct arena *arena) {
+    bool keeps_all = !attribute_exists(item);
+    for (size_t i = 0; i < count; i++) {
+        keeps_all = keeps_all || indexes[i]->projection == PROJECTS_ALL;
+    }
+    if (keeps_all) {
         return item;
     }
     struct buffer kept = {0};
     struct named_attribute entry;
     for (struct reader reader = reader_of(item.bytes); attribute_next_entry(&reader, &entry);) {
-        if (index_projects(table, index, entry.name)) {
+        size_t place = 0;
+        while (place < count && !index_projects(table, indexes[place], entry.name)) {
+            place++;
+        }
+        if (place < count) {
             write_sized(&kept, entry.name);
             attribute_write(&kept, entry.value);
         }

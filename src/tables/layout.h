@@ -115,9 +115,15 @@ static inline struct attribute item_of_row(struct view value) {
 /* The attributes that locate the item in the index, which include its primary key. */
 struct attribute item_keys(const struct table *table, const struct table_index *index, struct attribute item,
                            struct arena *arena);
-/* What the index shows of an item. */
-struct attribute item_in_index(const struct table *table, const struct table_index *index, struct attribute item,
-                               struct arena *arena);
+/* What any of the indexes shows of an item. */
+struct attribute item_in_indexes(const struct table *table, const struct table_index *const *indexes, size_t count,
+                                 struct attribute item, struct arena *arena);
+
+static inline struct attribute item_in_index(const struct table *table, const struct table_index *index,
+                                             struct attribute item, struct arena *arena) {
+    return item_in_indexes(table, &index, 1, item, arena);
+}
+
 bool index_projects(const struct table *table, const struct table_index *index, struct view name);
 
 /* Only the messages about an empty key of a table or an index begin like this. */

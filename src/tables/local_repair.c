@@ -64,7 +64,7 @@ static enum outcome repair_bucket(struct task *task, const struct table *table, 
         if (step.result.outcome != OUTCOME_DONE) {
             outcome = OUTCOME_BUSY;
         } else if (program_status(step.result.object) != BUCKET_DONE ||
-                   !upkeep_take_reply(step.result.object, task->arena, &reply)) {
+                   !upkeep_take_reply(step.result.object, &reply)) {
             outcome = OUTCOME_UNCHANGED;
         } else {
             buffer_set(&next, reply.state.built_until);

@@ -2,6 +2,8 @@
 
 #include "base/heap.h"
 #include "base/mutant.h"
+#include "base/numbers.h"
+#include "tables/records.h"
 
 struct remembered_mark {
     struct map_node node;
@@ -55,21 +57,17 @@ void outbox_trim(struct bucket *bucket, struct outbox_mark delivered) {
         return;
     }
     delivered = MUTANT(OUTBOX_TRIMMED_EARLY) ? tail : delivered;
-    for (; head->sequence < delivered.sequence; head->sequence++) {
-        rows_add_change(&bucket->changes, row_numbered(ROW_OUTBOX, head->sequence, VIEW(""), bucket->call->memory),
-                        VIEW(""));
+    struct arena *arena = bucket->call->memory;
+    if (delivered.sequence - head->sequence > ROWS_REMOVED_MAX) {
+        delivered.sequence = head->sequence + ROWS_REMOVED_MAX;
+        const struct view last =
+            bucket_peek_row(bucket, row_numbered(ROW_OUTBOX, delivered.sequence - 1, VIEW(""), arena));
+        delivered.offset = max_u64(head->offset, outbox_entry_decode(last).end_offset);
     }
+    struct buffer changes = {0};
+    rows_add_removal(&changes, row_numbered(ROW_OUTBOX, head->sequence, VIEW(""), arena),
+                     row_numbered(ROW_OUTBOX, delivered.sequence, VIEW(""), arena));
+    program_write_rows(bucket->call, bucket->key, &changes);
+    head->sequence = delivered.sequence;
     head->offset = delivered.offset < tail.offset ? delivered.offset : tail.offset;
-}
-
-void outbox_write_start(const struct bucket *bucket, uint32_t count_max) {
-    const struct program_call *call = bucket->call;
-    if (bucket_has_outbox(bucket) && bucket->state.held_until == 0) {
-        struct row_range range = rows_of_kind(ROW_OUTBOX, count_max, call->memory);
-        range.first = row_numbered(ROW_OUTBOX, bucket->state.outbox_head.sequence, VIEW(""), call->memory);
-        range.end = row_numbered(ROW_OUTBOX, bucket->state.outbox_tail.sequence, VIEW(""), call->memory);
-        const struct operation query = {
-            .kind = OPERATION_QUERY, .key = bucket->key, .value = rows_query(&range, 1, call->memory)};
-        write_bytes(call->reply, execution_apply(call->execution, &query).object);
-    }
 }

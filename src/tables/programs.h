@@ -68,8 +68,7 @@ struct action_result {
     struct attribute new;
     size_t size;                 /* of the larger one */
     uint32_t units[INDEXES_MAX]; /* the write units of each secondary index */
-    bool has_outbox;             /* its bucket has entries to deliver */
-    struct view outbox;          /* all those entries as in types/rows.h, or empty. Only the first action has them */
+    uint64_t outbox_end;         /* the sequence after its outbox entry; 0: it has changed no global index */
 };
 
 /* No two actions of one program may name the same item. */
@@ -101,11 +100,9 @@ void actions_run(const struct program_call *call, struct program_notes *notes);
 enum upkeep_scope {
     UPKEEP_ALL,
     UPKEEP_ADOPTS,      /* the bucket takes the schema's version, and does nothing else */
-    UPKEEP_DELIVERS,    /* it deletes no expired items */
-    UPKEEP_CONFIRMS,    /* it also leaves a few delivered entries in place */
+    UPKEEP_TRIMS,       /* it deletes no expired items */
     UPKEEP_BUILDS,      /* it only records the progress of a backfill */
     UPKEEP_RAISES_TIME, /* it only raises the time of its history */
-    UPKEEP_NOTES,       /* like UPKEEP_CONFIRMS, but returns no outbox */
     UPKEEP_REPAIRS,     /* a step of local_repair.h, from `built_until`. The reply's state has the next name there */
     UPKEEP_EMPTIES,     /* a step of remnant.h */
 };
@@ -121,12 +118,11 @@ struct upkeep_reply {
     bool has_more;    /* there is work left besides the outbox */
     uint32_t expired; /* items that this step has deleted */
     struct bucket_state state;
-    struct row_page outbox; /* its start */
 };
 
 struct operation upkeep_operation(const struct table *table, uint32_t bucket, const struct upkeep_request *request,
                                   struct arena *arena);
-bool upkeep_take_reply(struct view reply, struct arena *arena, struct upkeep_reply *ret_reply);
+bool upkeep_take_reply(struct view reply, struct upkeep_reply *ret_reply);
 void upkeep_run(const struct program_call *call, struct program_notes *notes);
 
 struct upkeep_outlook {
@@ -142,9 +138,9 @@ struct upkeep_outlook upkeep_take_probe(const struct table *table, struct view r
 
 /* ---- delivery of outbox entries to a bucket of a global index (programs.c) ---- */
 
-/* A delivery must have all changes for its target, from the head of the source's outbox up to some entry. The target
- * ignores those that it has had before, so a late repetition cannot bring back an old row. If any row has moved to
- * another bucket, the target takes none, and replies BUCKET_OLD_SCHEMA. */
+/* A delivery must have all changes for its target, from the source's first undelivered entry up to some other. The
+ * target ignores those that it has had before, so a late repetition cannot bring back an old row. If any row has moved
+ * to another bucket, the target takes none, and replies BUCKET_OLD_SCHEMA. */
 void delivery_add(struct buffer *changes, uint64_t sequence, struct view row, struct view value);
 struct operation delivery_operation(struct view target_key, uint32_t source_bucket, struct view changes,
                                     struct arena *arena);

@@ -31,8 +31,8 @@ struct index_change {
 };
 
 struct outbox_entry {
-    uint64_t end_offset; /* the bytes of all entries that the outbox has ever had, up to and including this one */
-    struct attribute item;
+    uint64_t end_offset;   /* the bytes of all entries that the outbox has ever had, up to and including this one */
+    struct attribute item; /* at least the attributes that the rows need */
     struct view changes;
 };
 

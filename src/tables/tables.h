@@ -1,9 +1,11 @@
 /* One shard's part in the tables of the DynamoDB API: its tasks, its cache of the catalogue, and its background work.
  *
- * Seven kinds of job run in the background. Each step of them is idempotent, so it does no harm if several shards run
+ * These kinds of job run in the background. Each step of them is idempotent, so it does no harm if several shards run
  * the same job, and any shard can take over from one that has failed.
  *
- *     upkeep   of a bucket: delivers its outbox and trims its stream
+ *     call     for a bucket that clients have written: waits until its outbox is delivered (delivery.h)
+ *     trim     of a bucket: removes its delivered entries, and its old stream records and history
+ *     upkeep   a trim that also has the rest of the outbox delivered
  *     bulk     upkeep that also deletes expired items. Only one runs at a time, because no client paces that work
  *     change   of a table: brings a new schema or the deletion to all buckets, backfills new rows, and then records
  *              that in the catalogue. It also runs the splits of buckets
@@ -15,6 +17,7 @@
 #define GRAMME_TABLES_TABLES_H
 
 #include "tables/catalogue.h"
+#include "tables/delivery.h"
 #include "tables/programs.h"
 #include "tables/sweep.h"
 
@@ -65,6 +68,7 @@ struct tables {
     struct catalogue catalogue;
     struct program programs;
     struct program_notes notes;
+    struct delivery_queue deliveries;
     struct map jobs; /* running or queued */
     struct job_queue upkeeps;
     struct job_queue bulk_upkeeps;
@@ -88,17 +92,20 @@ struct tables {
 struct written_bucket {
     const struct table *table;
     uint32_t bucket;
-    struct view outbox; /* if the reply to the write has it */
+    uint64_t outbox_end; /* the sequence after the write's entry */
 };
 
 /* Registers the programs and a listener, so it must not move. Release it after shard_stop(). */
 void tables_attach(struct tables *tables, struct shard *core);
 void tables_detach(struct tables *tables);
 
-/* Has the bucket's upkeep run soon, even if it is running now. Only a task may call it. */
+/* Has the bucket's upkeep run soon, even if it is running now. */
 void tables_start_upkeep(struct tables *tables, const struct table *table, uint32_t bucket);
-/* Starts the upkeep of buckets that the task has written, and waits for it if that is quick. A client then finds its
- * writes in the global indexes while all is well, as applications that were tested against an emulator expect. */
+void tables_start_trim(struct tables *tables, const struct table *table, uint32_t bucket);
+/* Has the bucket's outbox delivered, without waiting for that. */
+void tables_start_delivery(struct tables *tables, const struct table *table, uint32_t bucket);
+/* Has the task's writes delivered, and waits for that if it is quick. A client then finds its writes in the global
+ * indexes while all is well, as applications that were tested against an emulator expect. */
 void tables_deliver(struct tables *tables, struct task *task, const struct written_bucket *buckets, size_t count);
 void tables_start_change(struct tables *tables, struct view name);
 void tables_start_strays(struct tables *tables, struct view region);

@@ -2,7 +2,7 @@
  * one bucket.
  *
  *     text  = sized schema, varint delivered sequence, varint delivered offset, u8 scope, [varint time], [built until]
- *     reply = u8 status, u8 has more, varint expired items, sized state, the start of the outbox as in types/rows.h */
+ *     reply = u8 status, u8 has more, varint expired items, sized state */
 #include "tables/programs.h"
 
 #include "base/numbers.h"
@@ -18,7 +18,7 @@
 #include "tables/tokens.h"
 
 enum { STEP_ROWS = 256, STEP_BYTES = 1024 * 1024 };
-enum { STEP_EXPIRIES_MIN = 32, STEP_EXPIRIES_MAX = 1024, STEP_DELIVERIES = 2048 };
+enum { STEP_EXPIRIES_MIN = 32, STEP_EXPIRIES_MAX = 1024 };
 /* As in DynamoDB, an older time is taken for a mistake, and the item stays. */
 enum { EXPIRY_AGE_MAX_S = 5 * 365 * 24 * 60 * 60 };
 
@@ -43,14 +43,13 @@ struct operation upkeep_operation(const struct table *table, uint32_t bucket, co
     return operation;
 }
 
-bool upkeep_take_reply(struct view reply, struct arena *arena, struct upkeep_reply *ret_reply) {
+bool upkeep_take_reply(struct view reply, struct upkeep_reply *ret_reply) {
     struct reader reader = reader_of(reply);
     (void)read_u8(&reader);
     *ret_reply = (struct upkeep_reply){.has_more = read_u8(&reader) != 0};
     ret_reply->expired = (uint32_t)read_varint(&reader);
     ret_reply->state = bucket_state_decode(read_sized(&reader));
-    return !reader.failed && (reader_left(&reader) == 0 ||
-                              rows_decode(read_bytes(&reader, reader_left(&reader)), arena, &ret_reply->outbox, 1));
+    return reader_finished(&reader);
 }
 
 /* ---- what is due ---- */
@@ -178,7 +177,7 @@ static void trim_stream(struct bucket *bucket) {
     }
 }
 
-/* How many items a step may delete. It delivers more entries than it adds, so expiry alone cannot fill the outbox. */
+/* How many items a step may delete. The next one waits for their delivery, so expiry cannot fill the outbox. */
 static uint32_t expiry_room(const struct bucket *bucket, uint64_t credit) {
     return (uint32_t)max_u64(STEP_EXPIRIES_MIN, bucket_is_throttled(bucket) ? 0 : min_u64(credit, STEP_EXPIRIES_MAX));
 }
@@ -201,13 +200,19 @@ static struct upkeep_reply work(struct bucket *bucket, uint32_t room, struct cop
     return reply;
 }
 
-/* Returns whether the step must write. */
+/* Returns whether it has removed any entry. After a lost majority, either mark can lie beyond the tail. */
 static bool take_delivered(struct bucket *bucket, const struct upkeep_request *request, struct delivered_marks *marks) {
-    const struct outbox_mark stored_head = bucket->state.outbox_head;
-    outbox_trim(bucket, request->delivered);
-    outbox_trim(bucket, delivered_marks_get(marks, bucket->key));
-    delivered_marks_set(marks, bucket->key, bucket->state.outbox_head);
-    return request->scope != UPKEEP_CONFIRMS || !outbox_is_short(stored_head, bucket->state.outbox_head);
+    const struct outbox_mark candidates[] = {request->delivered, delivered_marks_get(marks, bucket->key)};
+    struct outbox_mark delivered = bucket->state.outbox_head;
+    for (size_t i = 0; i < sizeof(candidates) / sizeof(candidates[0]); i++) {
+        const uint64_t sequence = candidates[i].sequence;
+        const bool is_better = sequence > delivered.sequence && sequence <= bucket->state.outbox_tail.sequence;
+        delivered = is_better ? candidates[i] : delivered;
+    }
+    delivered_marks_set(marks, bucket->key, delivered);
+    const bool trims = delivered.sequence > bucket->state.outbox_head.sequence;
+    outbox_trim(bucket, delivered);
+    return trims;
 }
 
 void upkeep_run(const struct program_call *call, struct program_notes *notes) {
@@ -217,8 +222,6 @@ void upkeep_run(const struct program_call *call, struct program_notes *notes) {
     request.delivered.sequence = read_varint(&reader);
     request.delivered.offset = read_varint(&reader);
     request.scope = (enum upkeep_scope)read_u8(&reader);
-    const bool returns_outbox = request.scope != UPKEEP_NOTES;
-    request.scope = returns_outbox ? request.scope : UPKEEP_CONFIRMS;
     request.time_us = request.scope == UPKEEP_RAISES_TIME ? read_varint(&reader) : 0;
     request.built_until = read_bytes(&reader, reader_left(&reader));
     if (table == NULL || !reader_finished(&reader)) {
@@ -231,21 +234,20 @@ void upkeep_run(const struct program_call *call, struct program_notes *notes) {
     struct bucket bucket;
     struct upkeep_reply reply = {0};
     const enum bucket_status status = bucket_open(&bucket, call, table, call->operation->key, ranges, pages, 2);
-    const bool works = status == BUCKET_DONE && request.scope != UPKEEP_ADOPTS && request.scope < UPKEEP_BUILDS;
-    bool writes = status == BUCKET_DONE;
-    if (works) {
-        writes = take_delivered(&bucket, &request, &notes->marks);
+    if (status == BUCKET_DONE && (request.scope == UPKEEP_ALL || request.scope == UPKEEP_TRIMS)) {
+        const bool has_trimmed = take_delivered(&bucket, &request, &notes->marks);
         reply = work(&bucket, request.scope == UPKEEP_ALL ? expiry_room(&bucket, notes->expiry_credit) : 0,
                      &notes->deletion_pace, pages[0], pages[1]);
         notes->expiry_credit -= min_u64(notes->expiry_credit, reply.expired);
-        reply.has_more |= request.scope != UPKEEP_CONFIRMS && bucket.state.history.bytes > 0 && history_trim(&bucket);
-        reply.has_more |= request.scope != UPKEEP_CONFIRMS && token_entries_trim(&bucket);
+        reply.has_more |= bucket.state.history.bytes > 0 && history_trim(&bucket);
+        reply.has_more |= token_entries_trim(&bucket);
         /* A step that has expired items leaves the stamps alone, because it would read outdated ones. */
-        if (request.scope != UPKEEP_CONFIRMS && reply.expired == 0 && stamps_are_due(table, &bucket.state)) {
+        if (reply.expired == 0 && stamps_are_due(table, &bucket.state)) {
             stamps_trim(&bucket);
         }
         reply.has_more |= stamps_are_due(table, &bucket.state);
-        if (bucket.awaits_space && buffer_size(&bucket.changes) == 0) { /* trimming must go on, as it frees space */
+        /* Trimming must go on, because it frees space. */
+        if (bucket.awaits_space && !has_trimmed && buffer_size(&bucket.changes) == 0) {
             deletion_space_refuse(call);
         }
     } else if (status == BUCKET_DONE && request.scope == UPKEEP_BUILDS) {
@@ -257,13 +259,10 @@ void upkeep_run(const struct program_call *call, struct program_notes *notes) {
     } else if (request.time_us > bucket.state.history.time_us) {
         bucket.state.history.time_us = request.time_us;
     }
-    bucket_close(&bucket, writes);
+    bucket_close(&bucket, status == BUCKET_DONE);
     bucket.state.built_until = request.scope == UPKEEP_REPAIRS ? request.built_until : bucket.state.built_until;
     write_u8(call->reply, (uint8_t)status);
     write_u8(call->reply, reply.has_more ? 1 : 0);
     write_varint(call->reply, reply.expired);
     write_sized(call->reply, bucket_state_encode(&bucket.state, call->memory));
-    if (works && returns_outbox) {
-        outbox_write_start(&bucket, STEP_DELIVERIES);
-    }
 }

@@ -3,8 +3,6 @@
 #include "types/commands.h"
 
 enum { ROWS_ARGUMENT = 2 };
-/* Deleting the tree nodes of a much larger range would delay the shard's clients. */
-enum { REMOVED_ROWS_MAX = 1024 };
 
 /* ---- for the sender ---- */
 
@@ -128,7 +126,7 @@ static void change_rows(struct type_call *call) {
         const struct view value = read_sized(&reader);
         if (name.size == 0 && !rows->is_changed && read_sized(&reader).size == 0 && !reader.failed) {
             struct span span = {rank_of(rows, value), rank_of(rows, read_sized(&reader))};
-            span.to = span_count(span) > REMOVED_ROWS_MAX ? span.from + REMOVED_ROWS_MAX : span.to;
+            span.to = span_count(span) > ROWS_REMOVED_MAX ? span.from + ROWS_REMOVED_MAX : span.to;
             collection_remove_spans(rows, &span, span.from < span.to ? 1 : 0);
         } else if (reader.failed || name.size == 0) {
             type_syntax_error(call);

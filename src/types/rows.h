@@ -13,6 +13,9 @@
 #include "base/arena.h"
 #include "base/codec.h"
 
+/* Deleting the tree nodes of a much larger range would delay the shard's clients. */
+enum { ROWS_REMOVED_MAX = 1024 };
+
 struct row {
     struct view name;
     struct view value;
@@ -48,7 +51,7 @@ bool rows_decode(struct view reply, struct arena *arena, struct row_page *ret_pa
 
 /* Of several changes of one row, the last one counts. */
 void rows_add_change(struct buffer *changes, struct view name, struct view value);
-/* Removes up to 1,024 rows of a range without reading them. It must be the first change. */
+/* Removes up to ROWS_REMOVED_MAX rows of a range without reading them. It must be the first change. */
 void rows_add_removal(struct buffer *changes, struct view first, struct view end);
 /* The value of an OPERATION_UPDATE. */
 struct view rows_update(struct view changes, struct arena *arena);

@@ -31,6 +31,8 @@ enum operation_kind {
     OPERATION_EXPIRE,    /* sets the expiry time */
     OPERATION_RESTORE,   /* merges `value`, an encoded object of another cluster */
     OPERATION_MERGE,     /* `value` is the delta of a redo record, and `context` its epoch and perhaps its lock */
+    /* `value` is for the front ends of the key's coordinator (core/api.h). The core neither reads nor locks the key. */
+    OPERATION_CALL,
     /* Requests to the one node that `target` names. */
     OPERATION_INSPECT,       /* its own record of the key */
     OPERATION_READ_NODES,    /* `value` asks for tree nodes (coordinator/node_reads.h) */

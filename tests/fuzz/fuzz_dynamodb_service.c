@@ -1,6 +1,7 @@
 /* Whole DynamoDB requests on a cluster of three nodes. Each line of the input is an operation, a space and a body, and
  * must get a reply in JSON. The table `tab` exists at first. A line that begins with a digit is the message of one of
  * the programs in tables/programs.h or global/exchange.h instead, without the schema, as if another node had sent it.
+ * After the digit 8, it is a call of tables/delivery.h.
  *
  * A new cluster is slow to start, so one serves many inputs. A finding may therefore need some inputs before it. */
 #include "dynamodb/request/json_value.h"
@@ -86,6 +87,9 @@ static void submit_program(struct view line) {
     }
     write_bytes(&text, view_slice(line, 1, line.size - 1));
     struct operation operation = program_operation(program, arena_adopt(&arena, &text), &bucket, 1, &arena);
+    if (line.data[0] == '8') {
+        operation = (struct operation){.kind = OPERATION_CALL, .key = bucket, .value = view_from(line, 1)};
+    }
     operation.deadline_ms = 1000;
     core_submit(cluster->nodes[0].shard, &client, &operation, 0);
 }

@@ -111,7 +111,8 @@ static bool awaits_leader(struct shard *shard, const struct operation *operation
 void coordinator_begin(struct shard *shard, const struct operation *operation, const struct origin *origin,
                        struct partition partition) {
     struct operation classified;
-    if (operation_transaction(operation).on_keys || operation->kind == OPERATION_ASK_LEADER) {
+    if (operation_transaction(operation).on_keys || operation->kind == OPERATION_ASK_LEADER ||
+        operation->kind == OPERATION_CALL) {
         shard->up.serve(shard, operation, origin);
         return;
     }

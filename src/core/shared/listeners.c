@@ -2,6 +2,27 @@
 
 #include "shared/shard_state.h"
 
+static void on_turn_end_due(struct shard *shard, struct alarm *alarm) {
+    timers_cancel(&shard->timers, &alarm->timer);
+    LISTENERS_FOR_EACH (shard, on_turn_end) {
+        listener->on_turn_end(listener->self);
+    }
+}
+
+void core_await_turn_end(struct shard *shard) {
+    struct alarm *alarm = &shard->listeners.turn_end;
+    if (!timer_is_scheduled(&alarm->timer)) {
+        alarm->ring = on_turn_end_due;
+        timers_schedule(&shard->timers, &alarm->timer, instant_after_ns(shard_now(shard), 1));
+    }
+}
+
+void listeners_end_turn(struct shard *shard) {
+    if (timer_is_scheduled(&shard->listeners.turn_end.timer)) {
+        on_turn_end_due(shard, &shard->listeners.turn_end);
+    }
+}
+
 void listeners_collection_stored(struct shard *shard, struct view key) {
     if (key_is_internal(key)) {
         NOTIFY_LISTENERS(shard, on_rows_stored, key)
@@ -24,4 +45,22 @@ bool listeners_ask(struct shard *shard, struct view question, struct buffer *ans
         }
     }
     return false;
+}
+
+_Static_assert(sizeof(struct origin) <= sizeof(struct core_caller), "a caller holds an origin");
+
+void listeners_call(struct shard *shard, const struct operation *operation, const struct origin *origin) {
+    struct core_caller caller = {0};
+    memcpy(&caller, origin, sizeof(*origin));
+    LISTENERS_FOR_EACH (shard, on_call) {
+        listener->on_call(listener->self, &caller, operation->key, operation->value);
+        return;
+    }
+    origin_answer_outcome(shard, origin, OUTCOME_REFUSED, "ERR internal error: no front end takes calls");
+}
+
+void core_answer_call(struct shard *shard, const struct core_caller *caller, struct view reply) {
+    struct origin origin;
+    memcpy(&origin, caller, sizeof(origin));
+    origin_answer(shard, &origin, &(struct result){.outcome = OUTCOME_DONE, .object = reply});
 }

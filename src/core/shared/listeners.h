@@ -3,6 +3,8 @@
 #define GRAMME_CORE_SHARED_LISTENERS_H
 
 #include "core/api.h"
+#include "shared/alarm.h"
+#include "shared/origin.h"
 
 enum { FRONT_ENDS_MAX = 4 };
 
@@ -10,6 +12,7 @@ struct listeners {
     struct core_listener all[FRONT_ENDS_MAX];
     uint32_t count;
     const struct cache_listener *cache; /* or NULL */
+    struct alarm turn_end;              /* is scheduled while a listener awaits that */
 };
 
 /* Visits each `listener` that has the function. */
@@ -24,10 +27,13 @@ struct listeners {
         listener->function(listener->self, __VA_ARGS__);                                                               \
     }
 
+void listeners_end_turn(struct shard *shard);
 void listeners_collection_stored(struct shard *shard, struct view key);
 /* UINT64_MAX if no listener holds an epoch back. */
 uint64_t listeners_oldest_epoch(struct shard *shard, uint64_t epoch);
 /* Returns false if no listener knows the question. */
 bool listeners_ask(struct shard *shard, struct view question, struct buffer *answer);
+/* Serves an OPERATION_CALL. */
+void listeners_call(struct shard *shard, const struct operation *operation, const struct origin *origin);
 
 #endif

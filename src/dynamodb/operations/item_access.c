@@ -267,13 +267,10 @@ struct outboxes {
 static void note_outboxes(struct api_call *call, const struct group *group, struct outboxes *outboxes) {
     for (size_t i = 0; i < group->count; i++) {
         const struct action *action = group->actions[i];
-        if (action->result.has_outbox && action->kind < ACTION_CHECK) {
+        if (action->result.outbox_end != 0) {
             outboxes->buckets = arena_grow(call->arena, outboxes->buckets, outboxes->count, sizeof(*outboxes->buckets));
             outboxes->buckets[outboxes->count++] =
-                (struct written_bucket){action->table, bucket_of(action), action->result.outbox};
-            if (action->result.outbox.size > 0) {
-                return; /* the group has only this bucket */
-            }
+                (struct written_bucket){action->table, bucket_of(action), action->result.outbox_end};
         }
     }
 }

@@ -52,6 +52,7 @@ static const struct example {
     {{.kind = OPERATION_EXPIRE, .ttl_conditions = TTL_IF_LATER}, {3, BIT(9), 0, 0, 0}},
     {{.kind = OPERATION_RESTORE, .restore = {.is_checked = true}}, {8, BIT(3), 0, 0, 0}},
     {{.kind = OPERATION_MERGE, .merge.locked_at = 4}, {14, 0, 0, 4, 0}},
+    {{.kind = OPERATION_CALL, .flags = OPERATION_AT_FIRST}, {24, BIT(20), 0, 0, 0}},
     {{.kind = OPERATION_INSPECT, .inspect = {64, false}}, {4, 0, 64, 0, 0}},
     {{.kind = OPERATION_INSPECT, .inspect = {64, true}}, {4, 0, 64, 1, 0}},
     {{.kind = OPERATION_READ_NODES}, {4, BIT(25), 0, 0, 0}},
