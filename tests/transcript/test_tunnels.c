@@ -226,7 +226,8 @@ static void an_acceptor_refuses_strangers_and_tunnels_that_it_no_longer_wants(vo
 
 static uint32_t refuse_all_openings(struct rig *rig) {
     uint32_t count = 0;
-    for (char relay = 'C'; relay <= 'E'; relay++) {
+    for (const char *name = "CDE"; *name != '\0'; name++) {
+        const char relay = *name;
         for (struct message_tunnel open = take(rig, relay); open.verb != TUNNEL_VERB_COUNT; open = take(rig, relay)) {
             if (open.verb == TUNNEL_OPEN) {
                 count++;

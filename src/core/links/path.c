@@ -103,7 +103,7 @@ static struct link *choose_carrier(const struct shard *shard, const struct lane 
     const size_t members = ring_member_count(shard->ring);
     const size_t first = (size_t)shard->self.value + lane->peer->member.value;
     uint32_t count = 0;
-    ENSURE(members <= LIMIT_MEMBERS);
+    ENSURE(members > 0 && members <= LIMIT_MEMBERS);
     for (size_t step = 0; step < 2 * members; step++) {
         const struct member_index relay = {(uint16_t)((first + step) % members)};
         const bool is_in_use = is_tunnelled(lane->link) && member_index_equal(lane->link->tunnel->relay, relay);
