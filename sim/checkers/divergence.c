@@ -6,7 +6,7 @@
 #include "store/object_buffer.h"
 #include "store/seal.h"
 #include "version/object_codec.h"
-#include "wire/intent_list.h"
+#include "wire/vote_record.h"
 
 /* Of the hashes of a partition's keys. */
 struct key_sums {
@@ -45,6 +45,7 @@ static bool add_key(void *self, struct view leaf_key, struct view sealed) {
     struct view key;
     struct view bytes;
     uint64_t place;
+    uint32_t slot;
     if (!object_place_read(leaf_key, &partition, &place, &key) || !storage_holds_keys(partition)) {
         return false; /* tree nodes follow all keys */
     }
@@ -126,19 +127,31 @@ static bool merkle_trees_differ(struct cluster *cluster) {
     return false;
 }
 
+static bool has_entries(struct view bytes) {
+    struct vote_record record;
+    if (!vote_record_decode(bytes, &record) || record.sections.size > 0) {
+        return true;
+    }
+    struct reader items = reader_of(record.image.items);
+    for (struct log_item item; log_item_read(&items, &item);) {
+        if (item.kind == LOG_ITEM_ENTRY || item.kind == LOG_ITEM_PREPARED) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* A damaged vote counts as lost, and its replica copies the others'. */
 static bool find_pending_write(void *self, struct view leaf_key, struct view sealed) {
     struct partition partition;
     struct view key;
     struct view bytes;
     uint64_t place;
+    uint32_t slot;
     if (!object_place_read(leaf_key, &partition, &place, &key) || !storage_holds_votes(partition)) {
         *(bool *)self = true;
     } else if (seal_open(sealed, place, &bytes)) {
-        struct reader reader = reader_of(bytes);
-        (void)read_u8(&reader);
-        (void)term_read(&reader);
-        *(bool *)self = intent_list_read(&reader).intents.size > 0;
+        *(bool *)self = log_record_key_decode(key, &slot) || has_entries(bytes);
     }
     return !*(bool *)self;
 }
@@ -155,7 +168,7 @@ const char *cluster_divergence(struct cluster *cluster) {
     }
     for (struct node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
         if (node_takes_part(node) && node_keeps_pending_writes(node)) {
-            return "G9: a node still keeps a hint or an intent";
+            return "G9: a node still keeps a hint or a log entry";
         }
     }
     return disk_divergence(cluster);

@@ -7,7 +7,7 @@
 
 /* Returns NULL if all replicas have the same keys and elements, and no hint is left. All members must be running. */
 const char *cluster_divergence(struct cluster *cluster);
-/* Whether the node stores a hint, a redo record, or an intent list that is not empty. */
+/* Whether the node stores a hint, a redo record, or a log with entries. */
 bool node_keeps_pending_writes(struct node *node);
 
 #endif

@@ -521,7 +521,7 @@ static void audit(struct feature_run *run, void *state) {
         audit_round(checker, checker->rounds[i]);
     }
     if (!run->world.failed) {
-        feature_run_await_equal_replicas(run); /* and for all intent lists to be empty */
+        feature_run_await_equal_replicas(run); /* and for all logs to be empty */
     }
 }
 

@@ -8,7 +8,7 @@ struct marks {
     bool *is_stored;
 };
 
-/* The other records are those of consensus, which may keep the intent of an aborted transaction. */
+/* The other records are those of consensus, which may keep the entry of an aborted transaction. */
 static bool holds_data(struct view place) {
     struct partition partition;
     struct view key;

@@ -8,7 +8,7 @@
  * - The goodput does not collapse during the peak, and a refused write has no effect.
  * - Five seconds after the load has dropped and the pipelines have drained, every attempt is served. */
 #include "base/numbers.h"
-#include "consensus/leader_state.h"
+#include "consensus/terms.h"
 #include "shared/shard_state.h"
 #include "sim/features/feature_run.h"
 #include "sim/overload/effects.h"

@@ -2,6 +2,7 @@
 
 #include "ring/regional_key.h"
 #include "sim/world/cluster.h"
+#include "wire/append_message.h"
 #include "wire/fence_message.h"
 #include "wire/group_message.h"
 #include "wire/region_message.h"
@@ -47,13 +48,38 @@ static void check_shipment(const struct node *to, struct view body) {
     compressor_release(&compressor);
 }
 
-static void check_intents(const struct node *to, struct view intents) {
-    struct intent_body body;
-    struct intent_write write;
-    for (struct reader list = reader_of(intents);
-         reader_left(&list) > 0 && intent_body_decode(read_sized(&list), &body);) {
-        for (struct reader writes = reader_of(body.writes); intent_write_read(&writes, &write);) {
-            check(to, write.key, "is sent an intent with");
+static void check_change(const struct node *to, struct view bytes) {
+    struct log_change change;
+    struct log_write write;
+    if (log_change_decode(bytes, &change)) {
+        for (struct reader writes = reader_of(change.writes); log_write_read(&writes, &write);) {
+            check(to, write.key, "is sent a log entry with");
+        }
+    }
+}
+
+static void check_image(const struct node *to, struct view bytes) {
+    struct log_image image;
+    struct log_item item;
+    if (log_image_decode(bytes, &image)) {
+        for (struct reader items = reader_of(image.items); log_item_read(&items, &item);) {
+            if (item.kind == LOG_ITEM_ENTRY || item.kind == LOG_ITEM_PREPARED) {
+                check_change(to, item.bytes);
+            }
+        }
+    }
+}
+
+static void check_append(const struct node *to, struct view body) {
+    struct reader sections = reader_of(body);
+    (void)read_varint(&sections);
+    for (struct append_section section; append_section_read(&sections, &section);) {
+        if ((section.flags & APPEND_WHOLE) != 0) {
+            check_image(to, section.payload);
+            continue;
+        }
+        for (struct reader changes = reader_of(section.payload); reader_left(&changes) > 0 && !changes.failed;) {
+            check_change(to, read_sized(&changes));
         }
     }
 }
@@ -76,7 +102,6 @@ static bool has_tables(const struct node *node) {
 
 void regional_keys_check_sent(const struct node *to, uint8_t kind, struct view body) {
     struct message_put put;
-    struct leader_ballot ballot = {0};
     struct vote vote = {0};
     if (kind == MESSAGE_PUT && message_decode_put(body, &put)) {
         check(to, put.key, "is sent");
@@ -84,10 +109,10 @@ void regional_keys_check_sent(const struct node *to, uint8_t kind, struct view b
         check_group(to, body);
     } else if (kind == MESSAGE_SHIPMENT && has_tables(to)) {
         check_shipment(to, body);
-    } else if (kind == MESSAGE_BALLOT && ballot_decode(body, &ballot)) {
-        check_intents(to, ballot.list.intents);
+    } else if (kind == MESSAGE_APPEND) {
+        check_append(to, body);
     } else if (kind == MESSAGE_VOTE && vote_decode(body, &vote)) {
-        check_intents(to, vote.list.intents);
+        check_image(to, vote.log);
     } else if (kind == MESSAGE_PROVE || kind == MESSAGE_CONFIRM || kind == MESSAGE_REAP ||
                kind == MESSAGE_EXPIRED_ASK || kind == MESSAGE_EXPIRED_FREE) {
         check_proof(to, body);

@@ -14,6 +14,7 @@
 #include "shared/shard_state.h"
 #include "transactions/commit/atomic_batch.h"
 #include "transactions/commit/one_step_receiver.h"
+#include "transactions/commit/leader_answers.h"
 #include "transactions/commit/participant.h"
 #include "transactions/transaction_queue.h"
 #include "transactions/transactions.h"
@@ -40,7 +41,7 @@ static operation_server *const servers[OPERATION_KIND_COUNT] = {
     [OPERATION_REDO] = one_step_receive,
     [OPERATION_COMMIT_STEP] = participant_take_step,
     [OPERATION_INQUIRE] = receipts_answer_inquiry,
-    [OPERATION_ASK_LEADER] = participant_take_question,
+    [OPERATION_ASK_LEADER] = leader_answers_take,
     [OPERATION_FLUSH] = flush_begin,
     [OPERATION_KEYSPACES] = keyspaces_begin,
     [OPERATION_MEMBERS] = members_asked,

@@ -3,7 +3,7 @@
 
 #include "admin/backup_age.h"
 #include "admin/ailments.h"
-#include "consensus/leader.h"
+#include "consensus/logs.h"
 #include "coordinator/coordinator.h"
 #include "eviction/eviction.h"
 #include "expiry/expiry_announcer.h"
@@ -11,7 +11,7 @@
 #include "routing/inquiry.h"
 #include "routing/router.h"
 #include "core/shard.h"
-#include "transactions/commit/participant.h"
+#include "transactions/commit/prepared.h"
 #include "wire/text.h"
 #include "links/addresses.h"
 #include "links/member_space.h"
@@ -91,8 +91,8 @@ void core_list_metrics(const struct shard *shard, const struct figure_list *list
         users_figures,
         redos_figures,
         eviction_figures,
-        leaders_figures,
-        participants_figures,
+        logs_figures,
+        prepared_figures,
         rate_limits_figures,
     };
     for (size_t index = 0; index < sizeof(modules) / sizeof(modules[0]); index++) {

@@ -1,5 +1,7 @@
 /* Which module takes each kind of message. */
 #include "coordinator/coordinator.h"
+#include "consensus/election.h"
+#include "consensus/follower.h"
 #include "consensus/leader.h"
 #include "eviction/eviction.h"
 #include "expiry/expiry_announcer.h"
@@ -168,8 +170,10 @@ static const struct message_route routes[UINT8_MAX + 1] = {
     [MESSAGE_IMPAIRED] = {.of_one = impairment_receive},
     [MESSAGE_SPEED] = {.of_one = speed_receive},
     [MESSAGE_SPACE] = {.of_one = member_space_receive},
-    [MESSAGE_BALLOT] = {.of_one = leaders_on_ballot},
-    [MESSAGE_VOTE] = {.of_one = leaders_on_vote},
+    [MESSAGE_BALLOT] = {.of_one = election_on_ballot},
+    [MESSAGE_VOTE] = {.of_one = election_on_vote},
+    [MESSAGE_APPEND] = {.of_one = follower_on_append},
+    [MESSAGE_ACK] = {.of_one = leaders_on_ack},
     [MESSAGE_PUT] = {.with_fields = receipts_on_put},
     [MESSAGE_PROPOSAL] = {.of_one = receipts_on_proposal},
     [MESSAGE_PROPOSAL_ANSWER] = {.of_one = witnessing_on_answer},

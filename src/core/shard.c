@@ -1,6 +1,7 @@
 #include "core/shard.h"
 
-#include "consensus/acceptor.h"
+#include "consensus/logs.h"
+#include "consensus/merging.h"
 #include "consensus/vote_copies.h"
 #include "coordinator/bundle.h"
 #include "coordinator/coordinator.h"
@@ -21,7 +22,7 @@
 #include "coordinator/region_choice.h"
 #include "routing/read_batch.h"
 #include "routing/relay.h"
-#include "routing/relay_attempts.h"
+#include "routing/resending.h"
 #include "routing/relay_leases.h"
 #include "routing/router.h"
 #include "coordinator/write_scope.h"
@@ -52,7 +53,9 @@
 #include "replica/redo_log.h"
 #include "replica/collections/staging.h"
 #include "shared/incidents.h"
-#include "transactions/commit/participant.h"
+#include "transactions/commit/commit_ids.h"
+#include "transactions/commit/leader_answers.h"
+#include "transactions/commit/prepared.h"
 #include "transactions/commit/redo.h"
 #include "transactions/revocation.h"
 #include "queries/listing.h"
@@ -134,9 +137,8 @@ static void partition_lost(struct shard *shard, struct partition partition) {
 static void update_leaders(struct shard *shard) {
     shard->has_leaders = keyspace_table_has_leaders(shard->options.keyspaces);
     equalizing_reset(shard);
-    acceptors_update(shard);
+    logs_adopt(shard);
     vote_copies_adopt(shard);
-    leaders_check_fitness(shard);
 }
 
 static void keyspaces_changed(struct shard *shard) {
@@ -297,9 +299,10 @@ static struct shard_calls calls_up(void) {
                                 .compare_soon = exchange_compare_soon,
                                 .route = router_route,
                                 .route_again = router_route_again,
-                                .inquire = relay_take_over_attempt,
+                                .resend = resending_take_over,
+                                .merged = merging_on_answer,
                                 .finish_write = redo_finish_found,
-                                .pass_expiries = participant_pass_expiries,
+                                .pass_expiries = leader_answers_pass_expiries,
                                 .apply_script = single_key_apply,
                                 .scripts_ended = single_key_end_batch,
                                 .poll_commits = commit_pause_poll,
@@ -337,7 +340,8 @@ static void requests_init(struct shard *shard) {
     transactions_init(shard);
     transaction_queue_init(shard);
     redos_init(shard);
-    participants_init(shard);
+    leader_answers_init(shard);
+    commit_ids_init(shard);
 }
 
 static void stored_data_init(struct shard *shard) {
@@ -464,8 +468,7 @@ void shard_free(struct shard *shard) {
     transaction_queue_release(shard);
     atomic_batches_release(shard);
     bundle_release(shard);
-    participants_release(shard);
-    leaders_release(shard);
+    logs_release(shard);
     redos_release(shard);
     redo_log_release(shard);
     replica_release(shard);
@@ -515,7 +518,7 @@ void shard_leave(struct shard *shard, struct moment moment) {
     shard_step_begin(shard, moment);
     leaving_begin(shard);
     handovers_review(shard);
-    leaders_check_fitness(shard);
+    logs_adopt(shard);
     entry_node_update(shard);
 }
 

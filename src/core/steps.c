@@ -1,9 +1,7 @@
 /* The steps of a shard, apart from those of its links (core/shard.h). */
 #include "base/numbers.h"
 #include "coordinator/coordinator.h"
-#include "consensus/acceptor.h"
-#include "consensus/expiry_time.h"
-#include "consensus/leader.h"
+#include "consensus/logs.h"
 #include "consensus/vote_copies.h"
 #include "failover/attempts.h"
 #include "failover/receipts.h"
@@ -61,7 +59,8 @@
 #include "replica/sync/trees.h"
 #include "shared/shard_state.h"
 #include "tracking/tracking.h"
-#include "transactions/commit/participant.h"
+#include "transactions/commit/leader_answers.h"
+#include "transactions/commit/prepared.h"
 #include "transactions/commit/redo.h"
 #include "transactions/transactions.h"
 #include "links/impairment.h"
@@ -77,18 +76,14 @@ static uint64_t oldest_label(const struct shard *shard) {
 }
 
 static void tick_leaders(struct shard *shard) {
-    if (peer_is_impaired(shard, shard->self)) {
-        leaders_hand_over_unfit(shard);
-    }
-    acceptors_tick(shard, participant_wake_leader);
-    expiry_time_tick(shard, participant_wake_leader);
+    logs_tick(shard, leader_answers_wake);
     const enum copies_news news = vote_copies_tick(shard);
     if (news == COPIES_BEGUN) {
         exchange_ask_anew(shard);
     } else if (news == COPIES_COMPLETE) {
         exchange_hurry(shard);
     }
-    participants_tick(shard);
+    prepared_tick(shard);
 }
 
 void shard_beat(struct shard *shard, struct alarm *alarm) {
@@ -99,7 +94,7 @@ void shard_beat(struct shard *shard, struct alarm *alarm) {
     forced_removal_tick(shard);
     stage_beat(shard);
     auto_join_tick(shard);
-    moves_beat(shard, min_u64(coordinator_oldest_version(shard), leaders_oldest_version(shard)));
+    moves_beat(shard, min_u64(coordinator_oldest_version(shard), logs_oldest_ring_version(shard)));
     data_loss_beat(shard);
     advance_beat(shard);
     records_beat(shard);
@@ -201,7 +196,7 @@ void shard_end_turn(struct shard *shard, struct moment moment) {
     run_flows(shard, moment);
     shard_step_begin(shard, moment);
     listeners_end_turn(shard);
-    leaders_run(shard);
+    logs_run(shard);
     tracking_end_step(shard);
 }
 

@@ -2,6 +2,7 @@
 
 #include "store/store.h"
 
+#include "store/log_recovery.h"
 #include "store/object_buffer.h"
 #include "store/summary_log.h"
 #include "wire/cluster_version_message.h"
@@ -460,7 +461,13 @@ static enum leaf_status survey_and_make(struct leaf_port *port, struct survey *s
     if (opening->accepts_older_data && !survey->birth.is_foreign && drop_hints(port) != LEAF_DONE) {
         return LEAF_FAILED;
     }
-    return load_redo_records(port, survey) == LEAF_DONE ? make_birth(port, survey, opening) : LEAF_FAILED;
+    bool has_lost_changes;
+    if (load_redo_records(port, survey) != LEAF_DONE ||
+        log_recovery_run(port, &survey->changes, &has_lost_changes) != LEAF_DONE) {
+        return LEAF_FAILED;
+    }
+    survey->doubt.is_total |= has_lost_changes;
+    return make_birth(port, survey, opening);
 }
 
 enum leaf_status store_open_metadata(struct leaf_port *port, const struct store_opening *opening,

@@ -9,20 +9,27 @@ uint64_t process_tag(struct node_id node, uint64_t run) {
     return hash64(view_of(node.bytes, sizeof(node.bytes)), run) | 1;
 }
 
-static void write_id(struct buffer *buffer, struct attempt_id id) {
+void attempt_id_write(struct buffer *buffer, struct attempt_id id) {
     write_u64(buffer, id.process);
     write_varint(buffer, id.number);
 }
 
-static struct attempt_id read_id(struct reader *reader) {
+struct attempt_id attempt_id_read(struct reader *reader) {
     struct attempt_id id = {.process = read_u64(reader)};
     id.number = read_varint(reader);
+    reader_require(reader, id.number <= ATTEMPT_NUMBER_MAX);
     return id;
 }
 
 /* ---- receipts ---- */
 
-void receipt_add(struct buffer *receipts, struct buffer *scratch, struct attempt_id id,
+void receipt_write(struct buffer *receipts, const struct receipt *receipt) {
+    attempt_id_write(receipts, receipt->id);
+    write_varint(receipts, receipt->id.number - receipt->lowest_open);
+    write_sized(receipts, receipt->body);
+}
+
+void receipt_add(struct buffer *receipts, struct buffer *scratch, const struct attempt *attempt,
                  const struct receipt_body *body) {
     buffer_clear(scratch);
     if (body != NULL && buffer_size(receipts) + body->result.object.size + body->events.size + body->messages.size <=
@@ -31,17 +38,26 @@ void receipt_add(struct buffer *receipts, struct buffer *scratch, struct attempt
         write_sized(scratch, body->events);
         write_sized(scratch, body->messages);
     }
-    write_id(receipts, id);
-    write_sized(receipts, buffer_view(scratch));
+    receipt_write(receipts, &(struct receipt){attempt->id, attempt->lowest_open, buffer_view(scratch)});
 }
 
 bool receipt_read(struct reader *receipts, struct receipt *ret_receipt) {
-    if (reader_left(receipts) == 0) {
+    if (reader_left(receipts) == 0 || receipts->failed) {
         return false;
     }
-    ret_receipt->id = read_id(receipts);
+    ret_receipt->id = attempt_id_read(receipts);
+    const uint64_t distance = read_varint(receipts);
+    ret_receipt->lowest_open = ret_receipt->id.number - distance;
     ret_receipt->body = read_sized(receipts);
+    reader_require(receipts, distance <= ret_receipt->id.number);
     return !receipts->failed;
+}
+
+bool receipts_are_valid(struct view receipts) {
+    struct reader reader = reader_of(receipts);
+    for (struct receipt receipt; receipt_read(&reader, &receipt);) {
+    }
+    return reader_finished(&reader);
 }
 
 bool receipt_body_decode(struct view bytes, struct receipt_body *ret_body) {
@@ -51,7 +67,8 @@ bool receipt_body_decode(struct view bytes, struct receipt_body *ret_body) {
     }
     ret_body->events = read_sized(&reader);
     ret_body->messages = read_sized(&reader);
-    return reader_finished(&reader) && outcome_is_good(ret_body->result.outcome);
+    return reader_finished(&reader) &&
+           (outcome_is_good(ret_body->result.outcome) || ret_body->result.outcome == OUTCOME_REFUSED);
 }
 
 /* ---- proposals ---- */
@@ -59,12 +76,10 @@ bool receipt_body_decode(struct view bytes, struct receipt_body *ret_body) {
 static void write_proposal(struct buffer *buffer, const struct proposal *proposal) {
     write_varint(buffer, proposal->id);
     write_sized(buffer, proposal->receipts);
-    if (proposal->id != 0) {
-        write_u64(buffer, proposal->witness);
-        write_u16(buffer, proposal->partition.value);
-        write_varint(buffer, proposal->renewal_deadline.ms);
-        write_sized(buffer, proposal->entries);
-    }
+    write_u64(buffer, proposal->witness);
+    write_u16(buffer, proposal->partition.value);
+    write_varint(buffer, proposal->renewal_deadline.ms);
+    write_sized(buffer, proposal->entries);
 }
 
 void message_encode_proposal(struct buffer *buffer, const struct proposal *proposal) {
@@ -92,12 +107,10 @@ bool proposal_decode(struct view bytes, struct proposal *ret_proposal) {
     struct reader reader = reader_of(bytes);
     *ret_proposal = (struct proposal){.id = read_varint(&reader)};
     ret_proposal->receipts = read_sized(&reader);
-    if (ret_proposal->id != 0) {
-        ret_proposal->witness = read_u64(&reader);
-        ret_proposal->partition.value = read_u16(&reader);
-        ret_proposal->renewal_deadline.ms = read_varint(&reader);
-        ret_proposal->entries = read_sized(&reader);
-    }
+    ret_proposal->witness = read_u64(&reader);
+    ret_proposal->partition.value = read_u16(&reader);
+    ret_proposal->renewal_deadline.ms = read_varint(&reader);
+    ret_proposal->entries = read_sized(&reader);
     return reader_finished(&reader);
 }
 
@@ -119,13 +132,13 @@ bool message_decode_proposal_answer(struct view body, uint64_t *ret_id, enum pro
 /* ---- inquiries ---- */
 
 void inquiry_question_encode(struct buffer *buffer, const struct inquiry_question *question) {
-    write_id(buffer, question->attempt);
+    attempt_id_write(buffer, question->attempt);
     write_u64(buffer, question->process);
 }
 
 bool inquiry_question_decode(struct view bytes, struct inquiry_question *ret_question) {
     struct reader reader = reader_of(bytes);
-    ret_question->attempt = read_id(&reader);
+    ret_question->attempt = attempt_id_read(&reader);
     ret_question->process = read_u64(&reader);
     return reader_finished(&reader);
 }
@@ -150,7 +163,7 @@ bool found_write_read(struct reader *writes, struct found_write *ret_write) {
 
 void message_encode_open_attempts(struct buffer *buffer, const struct open_attempts *open) {
     const size_t frame = frame_begin(buffer, MESSAGE_OPEN_ATTEMPTS);
-    write_id(buffer, open->next);
+    attempt_id_write(buffer, open->next);
     for (size_t i = 0; i < open->count; i++) {
         write_varint(buffer, open->numbers[i] - (i > 0 ? open->numbers[i - 1] : 0));
     }
@@ -159,7 +172,7 @@ void message_encode_open_attempts(struct buffer *buffer, const struct open_attem
 
 bool message_decode_open_attempts(struct view body, struct arena *arena, struct open_attempts *ret_open) {
     struct reader reader = reader_of(body);
-    struct open_attempts open = {.next = read_id(&reader)};
+    struct open_attempts open = {.next = attempt_id_read(&reader)};
     for (uint64_t number = 0; reader_left(&reader) > 0 && !reader.failed;) {
         const uint64_t step = read_varint(&reader);
         if (step == 0 || step >= open.next.number - number) {

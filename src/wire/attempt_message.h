@@ -1,13 +1,15 @@
 /* The messages by which a client's node learns what became of a write (docs/internals/failover.md).
  *
- *     receipt  = u64 process, varint number, sized [result, sized events, sized messages]
- *     proposal = varint id, sized receipt*, [u64 witness, u16 partition, varint renewal deadline, sized redo entry*]
+ *     id       = u64 process, varint number
+ *     receipt  = id, varint (number - lowest open number), sized [result, sized events, sized messages]
+ *     proposal = varint id, sized receipt*, u64 witness, u16 partition, varint renewal deadline, sized redo entry*
  *
- * A proposal is a tagged field of the PUT with its delta, or a message of its own with redo entries. With the id 0 it
- * has only the receipts of a committed intent, and gets no answer. All decoders borrow from their input. */
+ * A proposal is a tagged field of the PUT with its delta, or a message of its own with redo entries. Logs store
+ * receipts (wire/log_format.h). All decoders borrow from their input. */
 #ifndef GRAMME_WIRE_ATTEMPT_MESSAGE_H
 #define GRAMME_WIRE_ATTEMPT_MESSAGE_H
 
+#include "base/limits.h"
 #include "wire/message.h"
 
 enum {
@@ -25,6 +27,14 @@ enum { SHARED_RECEIPT_BYTES_MAX = RECEIPT_BYTES_MAX / 4 };
 /* Names one incarnation of one node. It is never 0. */
 uint64_t process_tag(struct node_id node, uint64_t run);
 
+/* Names the shard that has made the id, because the remainder of its number by LIMIT_SHARDS is that shard's index. */
+static inline struct attempt_id attempt_origin_name(struct attempt_id id) {
+    return (struct attempt_id){id.process, id.number % LIMIT_SHARDS};
+}
+
+void attempt_id_write(struct buffer *buffer, struct attempt_id id);
+struct attempt_id attempt_id_read(struct reader *reader);
+
 /* ---- receipts ---- */
 
 struct receipt_body {
@@ -35,14 +45,17 @@ struct receipt_body {
 
 struct receipt {
     struct attempt_id id;
-    struct view body; /* encoded; empty if only the id is known */
+    uint64_t lowest_open; /* as in `struct attempt` */
+    struct view body;     /* encoded; empty if only the id is known */
 };
 
+void receipt_write(struct buffer *receipts, const struct receipt *receipt);
 /* `body` may be NULL. `scratch` is overwritten. */
-void receipt_add(struct buffer *receipts, struct buffer *scratch, struct attempt_id id,
+void receipt_add(struct buffer *receipts, struct buffer *scratch, const struct attempt *attempt,
                  const struct receipt_body *body);
 /* Returns false after the last receipt, or at a malformed one. */
 bool receipt_read(struct reader *receipts, struct receipt *ret_receipt);
+bool receipts_are_valid(struct view receipts);
 bool receipt_body_decode(struct view bytes, struct receipt_body *ret_body);
 
 /* ---- proposals ---- */

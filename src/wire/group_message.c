@@ -3,6 +3,7 @@
 void held_message_encode(struct buffer *buffer, const struct held_message *message) {
     write_u64(buffer, message->hold);
     write_bytes(buffer, view_of(message->holder.bytes, sizeof(message->holder.bytes)));
+    write_u8(buffer, message->holder_shard);
     write_u64(buffer, message->stamp.dot.actor);
     write_varint(buffer, message->stamp.dot.n);
     write_u64(buffer, message->stamp.time.value);
@@ -17,6 +18,7 @@ bool held_message_decode(struct view bytes, struct arena *arena, struct held_mes
     struct reader reader = reader_of(bytes);
     struct held_message message = {.hold = read_u64(&reader)};
     read_into(&reader, message.holder.bytes, sizeof(message.holder.bytes));
+    message.holder_shard = read_u8(&reader);
     message.stamp.dot.actor = read_u64(&reader);
     message.stamp.dot.n = read_varint(&reader);
     message.stamp.time.value = read_u64(&reader);

@@ -11,6 +11,7 @@
 struct held_message {
     uint64_t hold;
     struct node_id holder;
+    uint8_t holder_shard;
     struct stamp stamp;          /* of the first write on it; those behind it go on from there */
     struct view object;          /* encoded; empty: absent */
     const struct view *reserved; /* elements that are on their way elsewhere */

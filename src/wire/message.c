@@ -311,29 +311,37 @@ enum operation_tag {
     OPERATION_TAG_FIRST_TRY = 4
 };
 
-/* Three u64s for a linearizable write, and two more for the witnesses of any other. */
+enum { HOPPED = 1, HOPPED_FROM_CONFIRMER = 2 };
+
+#define REPEATED_BIT (UINT64_C(1) << 63)
+
+/* Three u64s for a logged attempt, and two more for the witnesses of any other. */
 static void write_attempt(struct buffer *buffer, const struct attempt *attempt) {
-    const uint64_t fields[] = {htole64(attempt->id.process), htole64(attempt->id.number), htole64(attempt->term),
+    const uint64_t fields[] = {htole64(attempt->id.process), htole64(attempt->id.number),
+                               htole64(attempt->lowest_open | (attempt->is_repeated ? REPEATED_BIT : 0)),
                                htole64(attempt->witnesses[0]), htole64(attempt->witnesses[1])};
     tagged_write(buffer, OPERATION_TAG_ATTEMPT,
-                 view_of(fields, sizeof(fields) - (attempt->term != 0 ? sizeof(attempt->witnesses) : 0)));
+                 view_of(fields, sizeof(fields) - (attempt_is_logged(attempt) ? sizeof(attempt->witnesses) : 0)));
 }
 
 static struct attempt read_attempt(struct view bytes) {
     struct reader reader = reader_of(bytes);
     struct attempt attempt = {.id.process = read_u64(&reader)};
     attempt.id.number = read_u64(&reader);
-    attempt.term = read_u64(&reader);
-    for (uint32_t i = 0; i < WITNESSES_MAX && attempt.term == 0; i++) {
+    const uint64_t third = read_u64(&reader);
+    attempt.lowest_open = third & ~REPEATED_BIT;
+    attempt.is_repeated = third > REPEATED_BIT;
+    for (uint32_t i = 0; i < WITNESSES_MAX && !attempt_is_logged(&attempt); i++) {
         attempt.witnesses[i] = read_u64(&reader);
     }
+    reader_require(&reader, attempt.lowest_open <= attempt.id.number && attempt.id.number <= ATTEMPT_NUMBER_MAX);
     return reader_finished(&reader) && attempt_exists(&attempt) ? attempt : (struct attempt){0};
 }
 
 void message_encode_operation(struct buffer *buffer, const struct message_operation *message) {
     size_t frame = frame_begin(buffer, MESSAGE_OPERATION);
     write_varint(buffer, message->request);
-    write_u8(buffer, message->hopped ? 1 : 0);
+    write_u8(buffer, !message->hopped ? 0 : message->sender_confirms ? HOPPED_FROM_CONFIRMER : HOPPED);
     write_varint(buffer, message->placement_mark);
     write_u64(buffer, message->sent.ns);
     operation_encode(buffer, &message->operation);
@@ -385,11 +393,13 @@ bool message_decode_operation(struct view body, struct message_operation *ret_me
     struct message_operation message = {0};
     ret_message->request = message.request = read_varint(&reader);
     uint8_t hopped = read_u8(&reader);
-    message.hopped = hopped == 1;
+    message.hopped = hopped != 0;
+    message.sender_confirms = hopped == HOPPED_FROM_CONFIRMER;
     message.placement_mark = read_varint(&reader);
     message.sent.ns = read_u64(&reader);
     bool is_whole = operation_decode(&reader, &message.operation) && reader_finished(&reader);
-    if (hopped > 1 || !time_is_sane(message.sent.ns) || !is_whole || message.operation.key.size > LIMIT_KEY_BYTES ||
+    if (hopped > HOPPED_FROM_CONFIRMER || !time_is_sane(message.sent.ns) || !is_whole ||
+        message.operation.key.size > LIMIT_KEY_BYTES ||
         message.operation.value.size > value_bytes_max(message.operation.kind)) {
         return false;
     }
@@ -397,7 +407,7 @@ bool message_decode_operation(struct view body, struct message_operation *ret_me
     return true;
 }
 
-enum result_tag { RESULT_TAG_FLOORS = 1, RESULT_TAG_WORK = 2, RESULT_TAG_DELAY = 3, RESULT_TAG_TERM = 4 };
+enum result_tag { RESULT_TAG_FLOORS = 1, RESULT_TAG_WORK = 2, RESULT_TAG_DELAY = 3 };
 
 void message_encode_result(struct buffer *buffer, const struct message_result *message) {
     size_t frame = frame_begin(buffer, MESSAGE_RESULT);
@@ -415,9 +425,6 @@ void message_encode_result(struct buffer *buffer, const struct message_result *m
         tagged_write_number(buffer, RESULT_TAG_WORK, message->result.work_us);
         tagged_write_number(buffer, RESULT_TAG_DELAY, message->result.delay_us);
     }
-    if (message->result.term != 0) {
-        tagged_write_number(buffer, RESULT_TAG_TERM, message->result.term);
-    }
     if (buffer_size(buffer) == fields) {
         frame_end(buffer, frame);
     } else {
@@ -428,7 +435,6 @@ void message_encode_result(struct buffer *buffer, const struct message_result *m
 void message_decode_result_fields(struct view tagged, struct result *result) {
     result->work_us = (uint32_t)tagged_number(tagged, RESULT_TAG_WORK);
     result->delay_us = (uint32_t)tagged_number(tagged, RESULT_TAG_DELAY);
-    result->term = tagged_number(tagged, RESULT_TAG_TERM);
 }
 
 bool message_decode_result_floors(struct view tagged, struct floors *ret_floors) {

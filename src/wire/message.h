@@ -182,7 +182,8 @@ struct message_operation {
     uint64_t placement_mark;
     struct instant sent; /* the sender's monotonic time: an operation older than its deadline is not begun */
     struct operation operation;
-    bool has_copy; /* a tagged field (coordinator/attached_copy.h) */
+    bool sender_confirms; /* routing/confirming.h */
+    bool has_copy;        /* a tagged field (coordinator/attached_copy.h) */
     struct digest copy;
 };
 

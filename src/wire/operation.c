@@ -18,7 +18,7 @@ enum {
 /* In the byte of a result's outcome. */
 enum { HAS_AGE = 1 << 3, HAS_ABSENCE = 1 << 4, HAS_REASON = 1 << 5, HAS_WRITTEN = 1 << 6, HAS_REGIONS = 1 << 7 };
 /* In the byte of a result's reason. */
-enum { HAS_JUDGED_AT = 1 << 7 };
+enum { HAS_LOG_FIELDS = 1 << 6, HAS_JUDGED_AT = 1 << 7 };
 /* In the byte of an operation's kind. */
 enum { HAS_FOOTPRINT = 1 << 6, HAS_CLIENT = 1 << 7 };
 
@@ -196,7 +196,7 @@ static struct wire_fields wire_fields_of(const struct operation *operation) {
     case OPERATION_REDO:
         return (struct wire_fields){flags, operation->redo.verb, operation->redo.layout, at_ms};
     case OPERATION_ASK_LEADER:
-        return (struct wire_fields){flags, operation->ask_leader.partition, 0, at_ms};
+        return (struct wire_fields){flags, operation->ask_leader.partition, operation->ask_leader.is_of_key, at_ms};
     case OPERATION_UPKEEP:
         return (struct wire_fields){flags, 0, operation->upkeep.reclaims_until_ms, at_ms};
     case OPERATION_TABLE:
@@ -322,6 +322,7 @@ static void take_keyless_numbers(struct operation *operation, const struct wire_
         break;
     case OPERATION_ASK_LEADER:
         operation->ask_leader.partition = fields->offset;
+        operation->ask_leader.is_of_key = fields->addend != 0;
         break;
     case OPERATION_UPKEEP:
         operation->upkeep.reclaims_until_ms = fields->addend;
@@ -451,9 +452,22 @@ uint64_t sole_holder_bit(struct node_id node) {
     return UINT64_C(1) << hash64(view_of(node.bytes, sizeof(node.bytes)), 0) % 64;
 }
 
+static bool has_log_fields(const struct result *result) {
+    return result->is_logged || result->horizon != 0 || result->unconfirmed_term != 0;
+}
+
+static void read_log_fields(struct reader *reader, struct result *result) {
+    const uint8_t is_logged = read_u8(reader);
+    result->is_logged = is_logged == 1;
+    result->horizon = read_varint(reader);
+    result->unconfirmed_term = read_varint(reader);
+    reader_require(reader, is_logged <= 1 && result->horizon < ATTEMPT_NUMBER_MAX && has_log_fields(result));
+}
+
 void result_encode(struct buffer *buffer, const struct result *result) {
     const bool has_regions = result->regions != 0 || !key_filter_is_empty(result->no_ops) || result->sole_holders != 0;
-    const uint8_t reason = (uint8_t)((uint8_t)result->reason | (result->judged_at_ms != 0 ? HAS_JUDGED_AT : 0));
+    const uint8_t reason = (uint8_t)((uint8_t)result->reason | (result->judged_at_ms != 0 ? HAS_JUDGED_AT : 0) |
+                                     (has_log_fields(result) ? HAS_LOG_FIELDS : 0));
     write_u8(buffer,
              (uint8_t)((uint8_t)result->outcome | (has_regions ? HAS_REGIONS : 0) |
                        (result->has_written ? HAS_WRITTEN : 0) | (reason != 0 ? HAS_REASON : 0) |
@@ -468,6 +482,11 @@ void result_encode(struct buffer *buffer, const struct result *result) {
     }
     if (result->judged_at_ms != 0) {
         write_u64(buffer, result->judged_at_ms);
+    }
+    if (has_log_fields(result)) {
+        write_u8(buffer, result->is_logged ? 1 : 0);
+        write_varint(buffer, result->horizon);
+        write_varint(buffer, result->unconfirmed_term);
     }
     if (result->absent_since != 0) {
         write_u64(buffer, result->absent_since);
@@ -492,8 +511,11 @@ bool result_decode(struct reader *reader, struct result *ret_result) {
     if ((outcome & HAS_REASON) != 0) {
         outcome -= HAS_REASON;
         const uint8_t reason = read_u8(reader);
-        result.reason = (enum reason)(reason & ~HAS_JUDGED_AT);
+        result.reason = (enum reason)(reason & ~(HAS_JUDGED_AT | HAS_LOG_FIELDS));
         result.judged_at_ms = (reason & HAS_JUDGED_AT) != 0 ? read_u64(reader) : 0;
+        if ((reason & HAS_LOG_FIELDS) != 0) {
+            read_log_fields(reader, &result);
+        }
         if (reason == 0 || result.reason >= REASON_COUNT || (reason >= HAS_JUDGED_AT && result.judged_at_ms == 0)) {
             return false;
         }

@@ -39,10 +39,10 @@ enum operation_kind {
     OPERATION_TRANSFER_STEP, /* `value` is a step of a transfer or a renewal of locks (wire/transfer_message.h) */
     OPERATION_SETTLE,        /* `value` commits or releases locks (wire/group_message.h); `key` is one of their keys */
     OPERATION_REDO,          /* `value` is a piece of a redo record or its id (wire/redo_message.h) */
-    OPERATION_COMMIT_STEP,   /* `value` prepares, commits or aborts (wire/two_phase_message.h); `key` as for a SETTLE */
+    OPERATION_COMMIT_STEP,   /* `value` prepares, commits or aborts (wire/commit_message.h); `key` as for a SETTLE */
     OPERATION_INQUIRE,       /* `value` asks for the receipt of an attempt (wire/attempt_message.h) */
     /* Requests without a key. */
-    OPERATION_ASK_LEADER, /* `value` is a question to a partition's leader (wire/two_phase_message.h) */
+    OPERATION_ASK_LEADER, /* `value` is a question to a partition's leader (wire/commit_message.h) */
     OPERATION_FLUSH,      /* of all databases, or of those that have a bit in the two bytes of `value` */
     OPERATION_KEYSPACES,  /* `value` changes the keyspaces (members/keyspaces.h) */
     OPERATION_MEMBERS,    /* `value` is a question about the members, or a change (admin/operator.h) */
@@ -132,20 +132,27 @@ struct attempt_id {
     uint64_t number;  /* 0: there is no attempt */
 };
 
-/* One sending of a write whose outcome its sender can find out later (docs/internals/failover.md). */
+#define ATTEMPT_NUMBER_MAX ((uint64_t)INT64_MAX)
+
+static inline bool attempt_id_equal(struct attempt_id a, struct attempt_id b) {
+    return a.process == b.process && a.number == b.number;
+}
+
+/* A write whose outcome its sender can find out later. A *logged* attempt is for a linearizable key, and may be sent
+ * again (docs/internals/consensus.md). Any other is sent once, and has witnesses (docs/internals/failover.md). */
 struct attempt {
     struct attempt_id id;
-    uint64_t term;                     /* of a linearizable write: the greatest counter of a term that may propose it */
-    uint64_t witnesses[WITNESSES_MAX]; /* of any other write: their process tags, or 0 */
+    uint64_t lowest_open; /* logged: no lower number of its origin needs a receipt in this partition. Otherwise 0 */
+    bool is_repeated;     /* logged: another copy may have been applied, or may still be under way */
+    uint64_t witnesses[WITNESSES_MAX]; /* their process tags, or 0 */
 };
 
 static inline bool attempt_exists(const struct attempt *attempt) {
     return attempt->id.number != 0;
 }
 
-/* Whether a leader must not propose it in the term with that counter. */
-static inline bool attempt_is_stale(const struct attempt *attempt, uint64_t term) {
-    return attempt_exists(attempt) && attempt->term < term;
+static inline bool attempt_is_logged(const struct attempt *attempt) {
+    return attempt->lowest_open != 0;
 }
 
 /* Whether one proposal can serve both. */
@@ -233,7 +240,6 @@ struct operation {
         } restore;
         struct {
             uint64_t locked_at; /* the timestamp of the key's lock */
-            uint64_t holder;    /* of an intent's delta: the request that locks its key, or 0; never sent */
         } merge;
         struct {
             uint32_t cell_bytes;   /* of a collection part's first cells, which come in the result's context */
@@ -246,6 +252,7 @@ struct operation {
         } settle;
         struct {
             uint32_t partition; /* another node may send any number */
+            bool is_of_key;     /* it goes to the region that coordinates `key`, and not to the sender's own */
         } ask_leader;
         struct {
             uint32_t verb;   /* of enum redo_verb */
@@ -293,7 +300,9 @@ struct result {
     /* Of a linearizable key: the time by which its leader has judged what has expired. Otherwise 0. For a LOCK, it is
      * the earliest time that the transaction may judge by. */
     uint64_t judged_at_ms;
-    uint64_t term; /* with REASON_STALE_ATTEMPT from a leader: the counter of its term */
+    bool is_logged;            /* of a repeated attempt: every copy has this result */
+    uint64_t horizon;          /* with REASON_STALE_ATTEMPT: the leader takes no attempt up to this number; or 0 */
+    uint64_t unconfirmed_term; /* the counter of a term that the receiver must confirm (routing/confirming.h); or 0 */
     /* Only in a cluster with regions (coordinator/no_ops.h): */
     struct key_filter no_ops;
     uint64_t sole_holders; /* the nodes that may have the only copy of what was read, by sole_holder_bit() */
@@ -308,8 +317,8 @@ static inline struct result result_refused(enum reason reason, struct view error
     return (struct result){.outcome = OUTCOME_REFUSED, .reason = reason, .detail = error};
 }
 
-static inline struct result result_stale_attempt(uint64_t term) {
-    return (struct result){.outcome = OUTCOME_NOREPLICAS, .reason = REASON_STALE_ATTEMPT, .term = term};
+static inline struct result result_stale_attempt(uint64_t horizon) {
+    return (struct result){.outcome = OUTCOME_NOREPLICAS, .reason = REASON_STALE_ATTEMPT, .horizon = horizon};
 }
 
 /* Nodes that share a bit make WAIT count less, never more. */

@@ -21,7 +21,7 @@ enum reason {
     REASON_NOT_LEADER = 14,     /* the replica does not lead the partition, and another one may */
     REASON_MIXED_KEYS = 15,     /* a transaction has linearizable keys and others */
     REASON_UNKNOWN_SCRIPT = 16, /* a SCRIPT_BY_HASH must be sent again with its text */
-    REASON_STALE_ATTEMPT = 17,  /* its term is over or its batch was withdrawn, and a new attempt may succeed */
+    REASON_STALE_ATTEMPT = 17,  /* its id is too old or its batch was withdrawn, and a new attempt may succeed */
     REASON_NO_RECEIPT = 18,     /* this coordinator cannot leave a receipt where the attempt's origin would look */
     REASON_LOAD = 19,           /* it has waited for other work, which makes progress, and should be sent again */
     REASON_LONG_QUEUE = 20,     /* a forwarded transaction needs more time for a lock, and returns to its sender */

@@ -3,11 +3,7 @@
 #include "wire/frame.h"
 
 enum { WANTS_ROOT = 1 << 7 };
-enum { KIND_MASK = 0x3, IS_IN_SYNC = 1 << 2, HAS_PROMISE = 1 << 3, HAS_LIST = 1 << 4, HAS_ROOT = 1 << 5 };
-
-static bool has_only_term(enum ballot_kind kind) {
-    return kind == BALLOT_ELECT || kind == BALLOT_CONFIRM;
-}
+enum { KIND_MASK = 0x3, IS_IN_SYNC = 1 << 2, HAS_PROMISE = 1 << 3, HAS_ROOT = 1 << 4 };
 
 void ballot_encode(struct buffer *buffer, const struct leader_ballot *ballot) {
     const size_t begun = frame_begin(buffer, MESSAGE_BALLOT);
@@ -15,10 +11,8 @@ void ballot_encode(struct buffer *buffer, const struct leader_ballot *ballot) {
     write_u16(buffer, ballot->partition.value);
     write_varint(buffer, ballot->id);
     write_varint(buffer, ballot->placement_mark);
-    if (has_only_term(ballot->kind)) {
-        term_write(buffer, &ballot->list.term);
-    } else if (ballot->kind == BALLOT_ACCEPT) {
-        intent_list_write(buffer, &ballot->list);
+    if (ballot->kind == BALLOT_ELECT) {
+        term_write(buffer, &ballot->term);
     }
     (void)frame_end(buffer, begun);
 }
@@ -31,10 +25,8 @@ bool ballot_decode(struct view body, struct leader_ballot *ret_ballot) {
     ballot.partition.value = read_u16(&reader);
     ballot.id = read_varint(&reader);
     ballot.placement_mark = read_varint(&reader);
-    if (has_only_term(ballot.kind)) {
-        ballot.list.term = term_read(&reader);
-    } else if (ballot.kind == BALLOT_ACCEPT) {
-        ballot.list = intent_list_read(&reader);
+    if (ballot.kind == BALLOT_ELECT) {
+        ballot.term = term_read(&reader);
     }
     if (!reader_finished(&reader) || ballot.kind < BALLOT_PRE_VOTE || ballot.kind > BALLOT_TAKE_OVER) {
         return false;
@@ -46,21 +38,16 @@ bool ballot_decode(struct view body, struct leader_ballot *ret_ballot) {
 void vote_encode(struct buffer *buffer, const struct vote *vote) {
     const size_t begun = frame_begin(buffer, MESSAGE_VOTE);
     write_u8(buffer, (uint8_t)((uint8_t)vote->kind | (vote->is_in_sync ? IS_IN_SYNC : 0) |
-                               (vote->has_promise ? HAS_PROMISE : 0) | (vote->has_list ? HAS_LIST : 0) |
-                               (vote->has_root ? HAS_ROOT : 0)));
+                               (vote->has_promise ? HAS_PROMISE : 0) | (vote->has_root ? HAS_ROOT : 0)));
     write_u16(buffer, vote->partition.value);
     write_varint(buffer, vote->id);
-    write_u64(buffer, vote->wall.ms);
     if (vote->has_promise) {
         term_write(buffer, &vote->promise);
-    }
-    if (vote->has_list) {
-        intent_list_write(buffer, &vote->list);
     }
     if (vote->has_root) {
         write_digest(buffer, vote->root);
     }
-    (void)frame_end(buffer, begun);
+    (void)frame_end_with(buffer, begun, vote->log);
 }
 
 bool vote_decode(struct view body, struct vote *ret_vote) {
@@ -69,21 +56,18 @@ bool vote_decode(struct view body, struct vote *ret_vote) {
     struct vote vote = {.kind = (enum vote_kind)(first & KIND_MASK),
                         .is_in_sync = (first & IS_IN_SYNC) != 0,
                         .has_promise = (first & HAS_PROMISE) != 0,
-                        .has_list = (first & HAS_LIST) != 0,
                         .has_root = (first & HAS_ROOT) != 0};
     vote.partition.value = read_u16(&reader);
     vote.id = read_varint(&reader);
-    vote.wall.ms = read_u64(&reader);
     if (vote.has_promise) {
         vote.promise = term_read(&reader);
-    }
-    if (vote.has_list) {
-        vote.list = intent_list_read(&reader);
     }
     if (vote.has_root) {
         vote.root = read_digest(&reader);
     }
-    if (!reader_finished(&reader) || first >= 2 * HAS_ROOT) {
+    struct log_image image;
+    vote.log = read_bytes(&reader, reader_left(&reader));
+    if (reader.failed || first >= 2 * HAS_ROOT || (vote.log.size > 0 && !log_image_decode(vote.log, &image))) {
         return false;
     }
     *ret_vote = vote;

@@ -1,17 +1,15 @@
-/* What the replicas of a partition with linearizable keys ask each other, and their votes (consensus/leader.h). */
+/* What the replicas of a partition ask each other in an election, and their votes (consensus/election.h). */
 #ifndef GRAMME_WIRE_VOTE_MESSAGE_H
 #define GRAMME_WIRE_VOTE_MESSAGE_H
 
-#include "wire/intent_list.h"
+#include "wire/log_format.h"
 
 enum { MESSAGE_BALLOT = 200, MESSAGE_VOTE = 201 };
 
 enum ballot_kind {
     BALLOT_PRE_VOTE = 1, /* would an election disturb a leader? It changes nothing */
-    BALLOT_ELECT,        /* promise the term, and send the list */
-    BALLOT_ACCEPT,       /* store the list */
-    BALLOT_CONFIRM,      /* is there a greater promise? */
-    BALLOT_COPY,         /* send the promise and the list (consensus/vote_copies.h) */
+    BALLOT_ELECT,        /* promise the term, and send the log */
+    BALLOT_COPY,         /* send the promise and the log (consensus/vote_copies.h) */
     /* These two get no vote. */
     BALLOT_RESIGN,    /* the sender comes earlier in the preference list, and has all the receiver's data */
     BALLOT_TAKE_OVER, /* the sender has resigned in the receiver's favour */
@@ -23,7 +21,7 @@ struct leader_ballot {
     uint64_t id;
     uint64_t placement_mark;
     bool wants_root;
-    struct intent_list list; /* ELECT and CONFIRM send only its term */
+    struct term term; /* ELECT */
 };
 
 enum vote_kind {
@@ -36,14 +34,12 @@ enum vote_kind {
 struct vote {
     enum vote_kind kind;
     struct partition partition;
-    uint64_t id;           /* of the ballot */
-    struct wall_time wall; /* no receiver reads it */
+    uint64_t id; /* of the ballot */
     bool is_in_sync;
     bool has_promise;
-    bool has_list;
     bool has_root;
     struct term promise;
-    struct intent_list list;
+    struct view log;    /* an image that has been checked; or empty */
     struct digest root; /* of the partition's Merkle tree */
 };
 

@@ -1,63 +1,90 @@
-/* A replica's vote in the partitions that it holds: the greatest term that it has promised, and the latest intent list
- * that it has accepted (leader.h). Each partition has one record for both, apart from its keys. All of them are read
- * after a start, and stay in memory.
+/* A replica's part in the consensus of the partitions that it holds: the greatest term that it has promised, and its
+ * log (log.h). All of them are read after a start, and stay in memory. log_store.h stores them.
  *
- *     UNUSED --this shard holds the partition--> WANTED --> LOADING --> READY --it has handed the partition off-->
- * UNUSED
+ *     UNUSED --this shard holds the partition--> WANTED --> LOADING --> READY --it has handed it off--> UNUSED
  *
  * Invariants:
- * - The promise and the list only grow. A replica that loses either is catching up, so its vote does not count until it
+ * - The promise and the log only grow. A replica that loses either is catching up, so its vote does not count until it
  *   has copied those of all the others (vote_copies.h).
- * - A vote for ELECT or ACCEPT is sent only when the record is durable.
- * - No garbage-collection epoch passes while a list has an intent from before it, because any list may be inherited. */
+ * - `commit` and `retired` are positions in the log's own term. */
 #ifndef GRAMME_CORE_CONSENSUS_ACCEPTOR_H
 #define GRAMME_CORE_CONSENSUS_ACCEPTOR_H
 
-#include "base/blobs.h"
-#include "base/list.h"
+#include "consensus/log.h"
+#include "shared/alarm.h"
 #include "shared/origin.h"
-#include "shared/storage.h"
-#include "wire/vote_message.h"
+#include "wire/append_message.h"
 
 enum acceptor_state { ACCEPTOR_UNUSED, ACCEPTOR_WANTED, ACCEPTOR_LOADING, ACCEPTOR_READY };
 
+/* What the leader of the log's term has last sent, and what it may be told (follower.h). */
+struct following {
+    struct source source; /* without a lane if that leader is this replica, or has not been heard */
+    uint64_t probe;
+    uint64_t placement_mark;
+    uint64_t epoch;
+    enum root_verdict root;
+    bool is_urgent;
+    uint64_t durable; /* these two as in an ACK */
+    uint64_t merged;
+};
+
+/* See log_store.h. */
+struct stored_log {
+    uint64_t generation;
+    uint64_t oldest_epoch;     /* of the entries that the log or the disk may have */
+    struct list_node outdated; /* its vote record lacks changes */
+    struct list_node unstored; /* its log records lack some too, so it needs a new vote record at once */
+};
+
 struct acceptor {
     enum acceptor_state state;
+    struct partition partition;
     struct term promise;
-    struct intent_list list; /* its intents are in `intents` */
-    struct blob intents;
-    struct instant served_at;    /* the last ballot of the promised term */
-    struct instant lingers_from; /* its intents should be gone by then */
-    struct list_node with_intents;
+    struct instant served_at; /* the last message of the promised term */
+    struct partition_log log;
+    uint64_t commit;
+    uint64_t retired;
+    struct following following;
+    struct stored_log stored;
+    struct instant lingers_from; /* its entries should be gone by then */
+    struct list_node open;       /* it has entries */
+    struct list_node mergeable;  /* merging.h has more to do in the next step */
+    struct list_node unreported; /* the leader does not know its positions */
+    bool is_merging;             /* further up the stack */
 };
 
 struct acceptors {
     struct acceptor *of; /* by partition; NULL until the cluster has a linearizable keyspace */
-    struct list with_intents;
+    struct log_memory memory;
+    struct list open;
+    struct list mergeable;
+    struct list unreported;
     uint32_t wanted;
     uint32_t loading;
-    struct wall_time latest_time; /* no list has a later one; see expiry_time_tick() */
+    struct wall_time latest_time; /* no log has a later one; see expiry_time_tick() */
     struct instant checks_times_at;
+    struct buffer image; /* see acceptor_image() */
+    struct alarm run;    /* calls logs_run(); it is scheduled while that has work */
 };
-
-/* The shard's ring or its table of keyspaces has changed, or the shard is starting. */
-void acceptors_update(struct shard *shard);
-/* Calls `on_lingering` every few seconds for each partition whose intents no leader seems to take care of. */
-void acceptors_tick(struct shard *shard, void (*on_lingering)(struct shard *shard, struct partition partition));
-/* The oldest epoch of an intent, or UINT64_MAX if there is none. It is 0 while records are being read. */
-uint64_t acceptors_oldest_epoch(const struct shard *shard);
 
 /* NULL unless the acceptor is READY. The partition may be any number. */
 struct acceptor *acceptor_of(const struct shard *shard, struct partition partition);
 /* Whether this replica's vote counts towards a majority. */
 bool acceptor_is_in_sync(const struct shard *shard, struct partition partition);
+/* Whether it takes part in what a leader or a candidate with that placement asks. */
+bool acceptor_may_vote(const struct shard *shard, struct partition partition, uint64_t placement_mark);
 
-/* Decides on a ballot, and begins to store what it changes. `ret_status` is PENDING if the vote must wait for the disk,
- * and the token is then completed; a token of 0 asks for no event. The vote borrows from the acceptor. */
-struct vote acceptor_vote(struct shard *shard, const struct leader_ballot *ballot, uint64_t token,
-                          enum storage_status *ret_status);
-/* Takes over another replica's promise and list, where they are greater. Returns whether anything has changed. */
-bool acceptor_merge(struct shard *shard, const struct vote *vote);
-enum storage_status acceptor_store(struct shard *shard, struct partition partition, uint64_t token);
+/* The image of its log, which is valid until the next call. */
+struct view acceptor_image(struct shard *shard, const struct acceptor *acceptor);
+/* These two change the log in memory only. The second returns false and does nothing if the change is malformed. */
+void acceptor_replace_log(struct shard *shard, struct acceptor *acceptor, const struct log_image *image);
+bool acceptor_apply(struct shard *shard, struct acceptor *acceptor, struct view bytes);
+/* Its log has lost entries, or its leader has shown that it takes care of them. */
+void acceptor_note_activity(struct shard *shard, struct acceptor *acceptor);
+void acceptor_mark_unreported(struct shard *shard, struct acceptor *acceptor);
+
+/* Makes logs_run() follow at the end of this turn, so that it covers all that has arrived by then. */
+void acceptors_schedule(struct shard *shard);
 
 #endif

@@ -1,14 +1,13 @@
 #include "consensus/expiry_time.h"
 
 #include "base/mutant.h"
-#include "consensus/acceptor.h"
 #include "consensus/leader.h"
 #include "links/lane.h"
 #include "orset/part.h"
 #include "shared/shard_state.h"
 
 enum {
-    STANDSTILL_MS_MAX = 4 * CLOCK_TOLERANCE_MS, /* a list's time that is no further ahead just waits for the clock */
+    STANDSTILL_MS_MAX = 4 * CLOCK_TOLERANCE_MS, /* a log's time that is no further ahead just waits for the clock */
     UPKEEP_TIMESTAMPS = 1 << 22,                /* left free before a rewind, for the writes that store its expiries */
 };
 
@@ -45,23 +44,18 @@ struct wall_time expiry_time_plausible_clock(const struct shard *shard) {
 
 struct wall_time expiry_time_now(const struct shard *shard, const struct leader *leader) {
     const struct wall_time clock = expiry_time_plausible_clock(shard);
-    return clock.ms > leader->list.time.ms ? clock : leader->list.time;
+    return clock.ms > leader_log(leader)->head.time.ms ? clock : leader_log(leader)->head.time;
 }
 
-/* A rewind is no longer needed once the list's time has reached the old one again. */
+/* A leader that no longer serves gives no answer that could rely on the time. */
 static void raise_time(struct shard *shard, struct leader *leader, struct wall_time time) {
-    struct intent_list *list = &leader->list;
-    if (time.ms > list->time.ms) {
-        list->time = time;
-        while (list->rewind_count > 0 && list->rewinds[list->rewind_count - 1].from.ms <= time.ms) {
-            list->rewind_count--;
-        }
-        leader_await_round(shard, leader, NEEDS_ACCEPT, NULL);
+    if (time.ms > leader_log(leader)->head.time.ms && leader->role == LEADER_SERVES) {
+        (void)leader_append(shard, leader, &(struct log_change){.kind = LOG_TIME, .time = time});
     }
 }
 
 bool expiry_time_raise(struct shard *shard, struct leader *leader, struct wall_time time) {
-    if (time.ms > leader->list.time.ms && time.ms > plausible_until_ms(shard)) {
+    if (time.ms > leader_log(leader)->head.time.ms && time.ms > plausible_until_ms(shard)) {
         return false;
     }
     raise_time(shard, leader, time);
@@ -73,11 +67,11 @@ void expiry_time_rely_on(struct shard *shard, struct leader *leader, const struc
                          struct wall_time until) {
     const struct collection_part *part = object->collection;
     struct orset_header header;
-    raise_time(shard, leader, expiry_time_between(object, leader->list.time, until, &shard->scratch));
+    raise_time(shard, leader, expiry_time_between(object, leader_log(leader)->head.time, until, &shard->scratch));
     if (part != NULL && (part->flags & PART_HAS_EXPIRED) != 0 && part->form == PART_HEADER &&
         orset_header_decode(part->bytes, &shard->scratch, &header)) {
         const struct ttl ended = registers_ttl(&header.state.registers).ended.ttl;
-        if (ended.at.ms > expiry_time_rewound_from(&leader->list, ended.stamp).ms) {
+        if (ended.at.ms > expiry_time_rewound_from(&leader_log(leader)->head, ended.stamp).ms) {
             raise_time(shard, leader, ended.at);
         }
     }
@@ -85,17 +79,17 @@ void expiry_time_rely_on(struct shard *shard, struct leader *leader, const struc
 
 /* ---- rewinds ---- */
 
-bool expiry_time_needs_rewind(const struct shard *shard, const struct intent_list *list) {
-    return list->time.ms > expiry_time_plausible_clock(shard).ms + STANDSTILL_MS_MAX &&
-           list->rewind_count < REWINDS_MAX;
+bool expiry_time_needs_rewind(const struct shard *shard, const struct log_head *head) {
+    return head->time.ms > expiry_time_plausible_clock(shard).ms + STANDSTILL_MS_MAX &&
+           head->rewind_count < REWINDS_MAX;
 }
 
 /* The hybrid clock covers keys that were written before their keyspace became linearizable. */
-void expiry_time_rewind(struct shard *shard, struct intent_list *list) {
-    list->latest.value = hybrid_time_max(list->latest, expiry_time_floor(list)).value + UPKEEP_TIMESTAMPS;
-    list->latest = hybrid_time_max(list->latest, shard_time(shard));
-    list->rewinds[list->rewind_count++] = (struct rewind){list->time, list->latest};
-    list->time = expiry_time_plausible_clock(shard);
+void expiry_time_rewind(struct shard *shard, struct log_head *head) {
+    head->latest.value = hybrid_time_max(head->latest, expiry_time_floor(head)).value + UPKEEP_TIMESTAMPS;
+    head->latest = hybrid_time_max(head->latest, shard_time(shard));
+    head->rewinds[head->rewind_count++] = (struct rewind){head->time, head->latest};
+    head->time = expiry_time_plausible_clock(shard);
 }
 
 /* Writes of other keyspaces count as earlier than the rewind until it has happened, so it does not wait for a request.
@@ -110,25 +104,25 @@ void expiry_time_tick(struct shard *shard, void (*wake_leader)(struct shard *sha
     acceptors->latest_time.ms = 0;
     for (uint32_t index = 0; index < ring_partition_count(shard->ring); index++) {
         const struct partition partition = {(uint16_t)index};
-        const struct intent_list *list = &acceptors->of[index].list;
-        acceptors->latest_time = list->time.ms > acceptors->latest_time.ms ? list->time : acceptors->latest_time;
-        if (shard->has_leaders && expiry_time_needs_rewind(shard, list) && lanes_is_primary(shard, partition)) {
+        const struct log_head *head = &acceptors->of[index].log.head;
+        acceptors->latest_time = head->time.ms > acceptors->latest_time.ms ? head->time : acceptors->latest_time;
+        if (shard->has_leaders && expiry_time_needs_rewind(shard, head) && lanes_is_primary(shard, partition)) {
             wake_leader(shard, partition);
         }
     }
 }
 
-struct wall_time expiry_time_rewound_from(const struct intent_list *list, struct hybrid_time written) {
-    for (uint32_t i = 0; i < list->rewind_count && !MUTANT(REWIND_REVIVES); i++) {
-        if (written.value <= list->rewinds[i].written_until.value) {
-            return list->rewinds[i].from;
+struct wall_time expiry_time_rewound_from(const struct log_head *head, struct hybrid_time written) {
+    for (uint32_t i = 0; i < head->rewind_count && !MUTANT(REWIND_REVIVES); i++) {
+        if (written.value <= head->rewinds[i].written_until.value) {
+            return head->rewinds[i].from;
         }
     }
     return (struct wall_time){0};
 }
 
-/* An element with a timestamp before the list's time would count as expired with its collection. */
-struct hybrid_time expiry_time_floor(const struct intent_list *list) {
-    return list->rewind_count > 0 ? list->rewinds[list->rewind_count - 1].written_until
-                                  : hybrid_time_of_wall(list->time);
+/* An element with a timestamp before the log's time would count as expired with its collection. */
+struct hybrid_time expiry_time_floor(const struct log_head *head) {
+    return head->rewind_count > 0 ? head->rewinds[head->rewind_count - 1].written_until
+                                  : hybrid_time_of_wall(head->time);
 }

@@ -1,19 +1,20 @@
 /* Keeps a linearizable key that has expired from coming back under a leader with a slower clock.
  *
- * The intent list has a time, and a leader never judges expiry by an earlier one. An answer that relies on a later
- * expiry raises that time, and so waits for an ACCEPT. The time is raised no further than to that expiry.
+ * The log has a time, and a leader never judges expiry by an earlier one. An answer that relies on a later
+ * expiry raises that time, and so waits until that change is committed. The time is raised no further than to that
+ * expiry.
  *
- * If the clocks have been set back, the list's time would stand still until they catch up. A new term therefore
+ * If the clocks have been set back, the log's time would stand still until they catch up. A new term therefore
  * *rewinds* it, and records the old time with a timestamp that separates the earlier writes from the later ones. Before
  * a request uses a key from before the rewind, an upkeep write stores in that key what had expired by the old time.
  *
- * Invariant: an expiry that an answer has relied on is due by the list's time, or is stored in its key, or is due by
+ * Invariant: an expiry that an answer has relied on is due by the log's time, or is stored in its key, or is due by
  * the time of a rewind that is later than the key's greatest timestamp. */
 #ifndef GRAMME_CORE_CONSENSUS_EXPIRY_TIME_H
 #define GRAMME_CORE_CONSENSUS_EXPIRY_TIME_H
 
 #include "base/arena.h"
-#include "consensus/leader_state.h"
+#include "consensus/terms.h"
 #include "version/object.h"
 
 /* The latest time in (after, until] by which something in the object expires, or 0. For a large hash this may be a time
@@ -33,15 +34,15 @@ void expiry_time_rely_on(struct shard *shard, struct leader *leader, const struc
 
 /* ---- rewinds ---- */
 
-/* Whether the list's time is well ahead of the clock, and a new term could rewind it. */
-bool expiry_time_needs_rewind(const struct shard *shard, const struct intent_list *list);
-/* Only for the list that opens a term, because no request may span a rewind. */
-void expiry_time_rewind(struct shard *shard, struct intent_list *list);
+/* Whether the log's time is well ahead of the clock, and a new term could rewind it. */
+bool expiry_time_needs_rewind(const struct shard *shard, const struct log_head *head);
+/* Only for the head that opens a term, because no request may span a rewind. */
+void expiry_time_rewind(struct shard *shard, struct log_head *head);
 /* Calls `wake_leader` each second for the partitions that need a rewind. */
 void expiry_time_tick(struct shard *shard, void (*wake_leader)(struct shard *shard, struct partition partition));
 /* The time of the first rewind after a write with that timestamp, or 0. */
-struct wall_time expiry_time_rewound_from(const struct intent_list *list, struct hybrid_time written);
+struct wall_time expiry_time_rewound_from(const struct log_head *head, struct hybrid_time written);
 /* Every new write must have a later timestamp than this. */
-struct hybrid_time expiry_time_floor(const struct intent_list *list);
+struct hybrid_time expiry_time_floor(const struct log_head *head);
 
 #endif

@@ -1,18 +1,26 @@
 #include "consensus/pre_vote.h"
 
-#include "consensus/acceptor.h"
+#include "consensus/log_store.h"
 #include "links/lane.h"
 #include "members/roster.h"
 #include "shared/shard_state.h"
 
 enum { PROTECTION_MS = 500 };
 
+/* The replicas of another region have logs of their own. */
+static bool moves_to_other_region(const struct shard *shard, struct partition partition) {
+    uint32_t count;
+    const struct member_index *others = ring_other_owners(shard->ring, partition, &count);
+    return count > 0 && !ring_is_local(shard->ring, others[0]);
+}
+
 bool pre_vote_may_stand(const struct shard *shard, struct partition partition) {
     return shard->has_leaders && acceptor_of(shard, partition) != NULL &&
            ring_is_owner(shard->ring, partition, shard->self) && ring_is_awaited(shard->ring, shard->self) &&
            acceptor_is_in_sync(shard, partition) && roster_has_heard(shard) && !shard->is_leaving &&
            !shard->has_failed_store && !lanes_clock_is_off(shard) && !clocks_await_peers(shard) &&
-           !peer_yields(shard, shard->self, partition);
+           !peer_yields(shard, shard->self, partition) && !shard->log_store->is_stalled &&
+           !moves_to_other_region(shard, partition);
 }
 
 bool pre_vote_precedes(const struct shard *shard, struct partition partition, struct member_index a,
@@ -49,21 +57,20 @@ bool pre_vote_protects_leader(const struct shard *shard, struct partition partit
 }
 
 /* A voter declines in vain if the leader that it names has itself granted the pre-vote, and so leads no more. */
-enum round_verdict pre_vote_judge(const struct shard *shard, struct round *round, struct partition partition,
-                                  bool is_overdue) {
-    const bool waits = !is_overdue && round_awaits_votes(shard, round, partition);
-    for (uint32_t i = 0; i < round->count; i++) {
-        struct voter *voter = &round->voters[i];
+bool pre_vote_is_declined(const struct shard *shard, struct leader *leader, bool awaits_votes) {
+    struct ballot_round *round = &leader->round;
+    for (uint32_t declined = round->declined; declined != 0; declined &= declined - 1) {
+        const uint32_t place = (uint32_t)__builtin_ctz(declined);
         struct member_index named;
-        const struct voter *leader = voter->has_declined && ring_find_member(shard->ring, voter->leader, &named)
-                                         ? round_find(round, named)
-                                         : NULL;
-        if (leader != NULL && leader->state == VOTER_GRANTED) {
-            voter->state = VOTER_GRANTED;
-            voter->has_declined = false;
-        } else if (voter->has_declined && (leader == voter || !waits)) {
-            return ROUND_LOST;
+        uint32_t named_place;
+        const bool names_voter = ring_find_member(shard->ring, round->declined_for[place], &named) &&
+                                 voters_find(&leader->voters, named, &named_place);
+        if (names_voter && (round->granted & voter_bit(named_place)) != 0) {
+            round->granted |= voter_bit(place);
+            round->declined &= ~voter_bit(place);
+        } else if ((names_voter && named_place == place) || !awaits_votes) {
+            return true;
         }
     }
-    return waits ? ROUND_OPEN : round_judge(shard, round, partition);
+    return false;
 }

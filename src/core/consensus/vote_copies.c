@@ -1,6 +1,7 @@
 #include "consensus/vote_copies.h"
 
-#include "consensus/acceptor.h"
+#include "consensus/log_store.h"
+#include "consensus/terms.h"
 #include "links/lane.h"
 #include "members/advance.h"
 #include "replica/replica.h"
@@ -81,19 +82,37 @@ enum copies_news vote_copies_tick(struct shard *shard) {
     return has_begun ? COPIES_BEGUN : copies->is_complete ? COPIES_COMPLETE : COPIES_NO_NEWS;
 }
 
+void vote_copies_take_log(struct shard *shard, struct acceptor *acceptor, struct view bytes) {
+    struct log_image image;
+    if (bytes.size == 0 || !log_image_decode(bytes, &image) || !log_head_is_later(&image.head, &acceptor->log.head)) {
+        return;
+    }
+    if (leader_owns_log(leader_find(shard, acceptor->partition))) {
+        leader_depose(shard, acceptor->partition);
+    }
+    acceptor_replace_log(shard, acceptor, &image);
+    log_store_add_whole(shard, acceptor);
+    acceptor_mark_unreported(shard, acceptor);
+}
+
 /* Writes become durable in order, so the copy is durable before anything records that the replica is in sync. The
- * record is stored even if the vote brings nothing new, because an election may have left a list only in memory. */
+ * record is stored even if the vote brings nothing new, because an election may have left a log only in memory. */
 bool vote_copies_take(struct shard *shard, struct member_index from, const struct vote *vote) {
     struct vote_copies *copies = shard->vote_copies;
-    const struct acceptor *acceptor = acceptor_of(shard, vote->partition);
+    struct acceptor *acceptor = acceptor_of(shard, vote->partition);
     if (copies->of == NULL || acceptor == NULL || copies->of[vote->partition.value].id != vote->id) {
         return false;
     }
     if (vote->kind != VOTE_GRANTED) {
         return true;
     }
-    (void)acceptor_merge(shard, vote);
-    if (acceptor->promise.counter == 0 || acceptor_store(shard, vote->partition, 0) != STORAGE_ERROR) {
+    if (vote->has_promise && term_compare(&vote->promise, &acceptor->promise) > 0) {
+        acceptor->promise = vote->promise;
+        acceptor->served_at = (struct instant){0};
+        term_end_if_outdated(shard, leader_find(shard, vote->partition));
+    }
+    vote_copies_take_log(shard, acceptor, vote->log);
+    if (acceptor->promise.counter == 0 || log_store_write_vote(shard, acceptor, 0) != STORAGE_ERROR) {
         copies->of[vote->partition.value].places |= ring_replica_bit(shard->ring, vote->partition, from);
     }
     return true;

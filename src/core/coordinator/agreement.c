@@ -1,9 +1,11 @@
 #include "coordinator/agreement.h"
 
 #include "consensus/expiry_time.h"
-#include "coordinator/intents.h"
+#include "coordinator/key_lock.h"
 #include "coordinator/lifecycle.h"
+#include "coordinator/merge_write.h"
 #include "coordinator/proposal_state.h"
+#include "coordinator/versioning.h"
 #include "failover/attempts.h"
 #include "links/progress.h"
 #include "links/speed.h"
@@ -11,10 +13,10 @@
 
 /* ---- terms ---- */
 
-static void on_term(struct shard *shard, struct round_waiter *waiter, enum round_end end) {
+static void on_term(struct shard *shard, struct log_waiter *waiter, bool has_succeeded) {
     struct request *request = CONTAINER_OF(waiter, struct request, agreement.waiter);
     request->has_yielded = true;
-    if (end == ROUND_SUCCEEDED) {
+    if (has_succeeded) {
         request_queue_again(shard, request);
     } else {
         request_redirect(shard, request);
@@ -26,42 +28,74 @@ void agreement_await_term(struct shard *shard, struct request *request) {
     leader_await_term(shard, request->partition, &request->agreement.waiter);
 }
 
-/* Followers end with the leader of their batch, and a merge only stores what is committed. */
-static bool ends_with_term(const struct request *request, struct partition partition) {
-    return request->partition.value == partition.value && request_is_linearizable(request) &&
-           request->operation.kind != OPERATION_MERGE;
+/* No request of an earlier term is left, so only another prepared entry could have the key. */
+static void lock_again(struct shard *shard, const struct log_entry *prepared, struct view key) {
+    const struct operation operation = {.kind = OPERATION_LOCK,
+                                        .flags = OPERATION_LINEARIZABLE,
+                                        .key = key,
+                                        .deadline_ms = shard->options.deadline_ms,
+                                        .lock.age = INT64_MAX};
+    if (key_lock_find(shard, key) == NULL) {
+        struct request *request =
+            request_new(shard, &operation, &(struct origin){.kind = ORIGIN_NOBODY}, prepared->partition);
+        key_lock_acquire(shard, request);
+        agreement_hold_for_transaction(shard, request, prepared->first_index);
+    }
 }
 
-/* A request that ends may end others, so this collects their ids first. */
-void agreement_end_term(struct shard *shard, struct partition partition) {
+void agreement_begin_term(struct shard *shard, const struct leader *leader) {
+    LIST_FOR_EACH (const struct log_entry, prepared, link, &leader_log(leader)->prepared) {
+        struct reader writes = reader_of(prepared->change.writes);
+        for (struct log_write write; log_write_read(&writes, &write);) {
+            lock_again(shard, prepared, write.key);
+        }
+    }
+}
+
+/* The dots of an entry are in this replica's record only once it is merged. */
+static void end_with_term(struct shard *shard, const struct leader *leader, struct request *request) {
+    if (request->state == REQUEST_LOCKED) {
+        request_leave(shard, request);
+        return;
+    }
+    if (request->state != REQUEST_AGREEING) {
+        request_redirect(shard, request);
+        return;
+    }
+    versioning_retire_actor(shard, request);
+    if (request->agreement.index <= leader->commit && !request->agreement.is_part) {
+        request_succeed(shard, request);
+    } else {
+        request_fail(shard, request);
+    }
+}
+
+/* A request that ends may end others, so this collects their ids first. The followers of a batch end with the request
+ * that leads it, so the AGREEING ones go first. */
+void agreement_end_term(struct shard *shard, const struct leader *leader) {
     const struct list *lists[] = {&shard->coordinator->active, &shard->coordinator->locked};
     uint64_t *ids = NULL;
     size_t count = 0;
-    intents_end_term(shard, partition);
     for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
         LIST_FOR_EACH (const struct request, request, active, lists[i]) {
-            if (ends_with_term(request, partition)) {
+            if (request->partition.value == leader->partition.value && request_is_linearizable(request)) {
                 ids = arena_grow(&shard->scratch, ids, count, sizeof(*ids));
                 ids[count++] = request->id;
             }
         }
     }
-    for (size_t i = 0; i < count; i++) {
-        struct request *request = request_find(shard, ids[i]);
-        if (request != NULL && request->state == REQUEST_LOCKED) {
-            request_leave(shard, request);
-        } else if (request != NULL && request->agreement.kept == LOCK_KEPT_AFTER_MERGE) {
-            request_succeed(shard, request);
-        } else if (request != NULL) {
-            request_redirect(shard, request);
+    for (size_t i = 0; i < 2 * count; i++) {
+        struct request *request = request_find(shard, ids[i % count]);
+        if (request != NULL && (i >= count || request->state == REQUEST_AGREEING)) {
+            end_with_term(shard, leader, request);
         }
     }
-    waits_wake_partition(shard, partition);
+    waits_wake_partition(shard, leader->partition);
 }
 
 /* ---- rewinds ---- */
 
-/* Waiting for a round keeps the operation from spinning if the upkeep write fails at once. */
+/* Waiting for a confirmation keeps the operation from spinning if the upkeep write fails at once. */
 static void restart_after_upkeep(struct shard *shard, struct request *request) {
     const struct operation upkeep = {.kind = OPERATION_UPKEEP,
                                      .flags = OPERATION_LINEARIZABLE,
@@ -70,16 +104,16 @@ static void restart_after_upkeep(struct shard *shard, struct request *request) {
     const struct operation operation = request_remaining_operation(shard, request);
     struct request *again = request_new(shard, &operation, &request->origin, request->partition);
     again->agreement.waiter.on_end = on_term;
-    leader_await_round(shard, leader_find(shard, request->partition), NEEDS_ACCEPT, &again->agreement.waiter);
+    leader_await_confirmation(shard, leader_find(shard, request->partition), &again->agreement.waiter);
     request_queue_again(shard,
                         request_new(shard, &upkeep, &(struct origin){.kind = ORIGIN_NOBODY}, request->partition));
     request_leave(shard, request);
 }
 
 bool agreement_awaits_expiries(struct shard *shard, struct request *request, const struct object *object) {
-    const struct intent_list *list = &leader_find(shard, request->partition)->list;
-    const struct wall_time from = expiry_time_rewound_from(list, object_greatest_time(object));
-    if (from.ms == 0 || expiry_time_between(object, list->time, from, &shard->scratch).ms == 0) {
+    const struct log_head *head = &leader_log(leader_find(shard, request->partition))->head;
+    const struct wall_time from = expiry_time_rewound_from(head, object_greatest_time(object));
+    if (from.ms == 0 || expiry_time_between(object, head->time, from, &shard->scratch).ms == 0) {
         return false;
     }
     if (request->operation.kind == OPERATION_UPKEEP) {
@@ -97,72 +131,76 @@ bool agreement_awaits_expiries(struct shard *shard, struct request *request, con
     return true;
 }
 
-/* ---- proposing ---- */
+/* ---- entries ---- */
 
-void agreement_enter(struct request *request) {
+static void enter(struct request *request, uint64_t index) {
+    ENSURE(request->holds_key && index > 0);
     request->state = REQUEST_AGREEING;
     request->write.round = 1;
     request->agreement.phase = AGREEMENT_PROPOSED;
+    request->agreement.index = index;
 }
 
-void agreement_count_as_part(struct shard *shard, struct request *request) {
-    ENSURE(!request->agreement.is_part && request->state != REQUEST_LOCKED);
+void agreement_hold_for_transaction(struct shard *shard, struct request *request, uint64_t index) {
+    ENSURE(!request->agreement.is_part && request->origin.kind == ORIGIN_NOBODY);
+    enter(request, index);
     request->agreement.is_part = true;
     shard->load.intent_parts++;
 }
 
-/* The term can end during the round, so the clients of this node need attempts too. */
+/* The term can end before the entry is committed, so the clients of this node need attempts too. */
 static void open_own_attempt(struct shard *shard, struct request *request) {
     if (request_is_local(request) && request->origin.kind != ORIGIN_NOBODY && ring_replica_count(shard->ring) > 1) {
         request->agreement.attempt =
             attempt_open(shard, &request->operation, shard->ring, request->partition, shard->self);
     }
-    const struct open_attempt *own = request->agreement.attempt;
-    ENSURE(!attempt_is_stale(own != NULL ? &own->attempt : &request->operation.attempt,
-                             leader_term(shard, request->partition)));
 }
 
 void agreement_propose(struct shard *shard, struct request *request, struct view delta, struct hybrid_time latest) {
     struct leader *leader = leader_find(shard, request->partition);
-    struct buffer *intent = &shard->record;
+    struct buffer *change = &shard->record;
     if (!leader_serves(shard, request->partition)) {
         request_redirect(shard, request);
         return;
     }
     request->agreement.judged_at = request_wall(shard, request);
+    attempts_pass_horizon(shard, leader_log(leader)->head.floor);
     open_own_attempt(shard, request);
     LIST_FOR_EACH (struct request, follower, waiting, &request->write.followers) {
         open_own_attempt(shard, follower);
     }
-    buffer_clear(intent);
-    intent_body_begin(intent, &(struct intent_body){.kind = INTENT_WRITE,
-                                                    .epoch = request->epoch,
-                                                    .receipts = proposal_receipts(shard, request, true)});
-    intent_write_add(intent, &(struct intent_write){request->operation.key, delta});
-    const char *problem = intents_room_problem(leader, buffer_size(intent));
+    const struct view receipts = proposal_receipts(shard, request, leader_keeps_replies(shard, leader));
+    buffer_clear(change);
+    log_change_write(change, &(struct log_change){
+                                 .kind = LOG_WRITE, .epoch = request->epoch, .latest = latest, .receipts = receipts});
+    log_write_add(change, &(struct log_write){request->operation.key, delta});
+    const char *problem = leader_room_problem(leader, buffer_size(change));
     if (problem != NULL) {
         request_refuse(shard, request, view_of_string(problem));
         return;
     }
-    agreement_enter(request);
-    request->agreement.bytes = buffer_size(intent);
-    (void)intent_propose(shard, leader, buffer_view(intent), &request->id, latest);
+    request->agreement.bytes = buffer_size(change);
+    enter(request, leader_append_encoded(shard, leader, buffer_view(change)));
 }
 
-void agreement_release(struct shard *shard, struct request *request) {
-    const bool is_merged = request->agreement.kept == LOCK_KEPT_AFTER_MERGE;
-    request->agreement.kept = LOCK_ENDS_WITH_MERGE;
-    if (is_merged) {
-        request_succeed(shard, request);
+struct request *agreement_holder(const struct shard *shard, const struct log_entry *entry, struct view key) {
+    struct request *holder = key_lock_holder(shard, key);
+    const bool is_of_entry =
+        holder != NULL && holder->state == REQUEST_AGREEING && holder->agreement.index == entry->first_index;
+    return is_of_entry ? holder : NULL;
+}
+
+enum storage_status agreement_merge(struct shard *shard, const struct log_entry *entry, const struct log_write *write) {
+    struct request *holder = agreement_holder(shard, entry, write->key);
+    const enum storage_status status = merge_write_from_log(shard, entry->partition, write, holder);
+    if (status == STORAGE_FOUND && holder != NULL) {
+        request_succeed(shard, holder);
     }
+    return status;
 }
 
-/* A large intent takes time to send, and a long task to merge. */
+/* A large entry takes time to send, and a long task to merge. */
 void agreement_on_deadline(struct shard *shard, struct request *request) {
-    if (request->agreement.kept == LOCK_KEPT_AFTER_MERGE) {
-        agreement_release(shard, request);
-        return;
-    }
     const uint64_t limit_ms =
         request->operation.deadline_ms + 2 * (request->write.task_ms + progress_pace_ms(request->agreement.bytes));
     if (shard_now(shard).ns < instant_after_ms(request->begun, limit_ms).ns ||

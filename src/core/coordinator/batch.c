@@ -12,6 +12,7 @@
 #include "coordinator/optimistic.h"
 #include "coordinator/participants.h"
 #include "coordinator/read.h"
+#include "coordinator/repeats.h"
 #include "coordinator/request_events.h"
 #include "coordinator/second_round.h"
 #include "coordinator/versioning.h"
@@ -422,11 +423,11 @@ static bool must_yield_to_blocked(const struct shard *shard, const struct batch 
             woken_clients_precede(shard, operation));
 }
 
-/* `first` is the first attempt in the batch so far. */
+/* `first` is the first attempt in the batch so far. A repeated one is alone, or the batch could have it twice. */
 static bool attempt_may_join(const struct shard *shard, const struct attempt *first, const struct request *follower) {
     const struct attempt *attempt = &follower->operation.attempt;
     if (request_is_linearizable(follower)) {
-        return !attempt_is_stale(attempt, leader_term(shard, follower->partition));
+        return !first->is_repeated && !attempt->is_repeated && repeats_admit(shard, follower->partition, attempt);
     }
     return attempts_share_witnesses(first, attempt);
 }

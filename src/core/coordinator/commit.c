@@ -153,20 +153,10 @@ static uint32_t count_urgent(const struct shard *shard, const struct request *re
     const struct quorum *quorum = &request->quorum;
     bool is_healthy = quorum->placements[PLACEMENT_OTHER].replica_count == 0 && quorum->self < quorum->replica_count &&
                       request_replica_is_in_sync(shard, request);
-    if (request_is_linearizable(request)) {
-        return 0; /* the write is committed already, and no client waits for it */
-    }
     for (uint32_t i = 0; i < quorum->replica_count && is_healthy; i++) {
         is_healthy = participant_is_reachable(shard, request, &quorum->participants[i]);
     }
     return is_healthy ? quorum_answers_awaited(quorum) : quorum->replica_count - 1U;
-}
-
-static bool is_backed_up(const struct shard *shard, const struct buffer *output) {
-    enum { BACKLOG_BYTES_MIN = 8 * 1024 * 1024 };
-    const struct memory_budget *budget = shard->load.budget.shared;
-    return buffer_size(output) > BACKLOG_BYTES_MIN && budget != NULL &&
-           buffer_size(output) > budget->write_bytes / shard->options.shard_count;
 }
 
 /* Nothing slows down the writes for a replica that the quorum does not wait for. Such a replica therefore misses writes
@@ -178,11 +168,13 @@ static bool others_suffice(struct shard *shard, struct request *request, const s
         const struct participant *other = &quorum->participants[i];
         if (other != slow && i != quorum->self && !participant_is_missing(other)) {
             const struct buffer *output = lane_output(shard, other->member, request->partition, bytes);
-            count += output != NULL && (other->state != PARTICIPANT_IDLE || !is_backed_up(shard, output)) ? 1 : 0;
+            count += output != NULL && (other->state != PARTICIPANT_IDLE || !load_output_is_backed_up(shard, output))
+                         ? 1
+                         : 0;
         }
     }
     return quorum->self < quorum->replica_count && quorum_is_replica(quorum, slow) &&
-           count >= (request_is_linearizable(request) ? quorum_answers_awaited(quorum) : count_urgent(shard, request));
+           count >= count_urgent(shard, request);
 }
 
 /* `proposal` may be NULL. */
@@ -197,7 +189,8 @@ static void send_put_with(struct shard *shard, struct request *request, struct p
                  : urgency == SEND_LATER ? lane_output_later(shard, member, request->partition, object.size)
                                          : lane_output(shard, member, request->partition, object.size);
     }
-    if (output == NULL || (is_backed_up(shard, output) && others_suffice(shard, request, participant, object.size))) {
+    if (output == NULL ||
+        (load_output_is_backed_up(shard, output) && others_suffice(shard, request, participant, object.size))) {
         participant->state = PARTICIPANT_FAILED;
         missed_writes_notify(shard, request->partition, member);
         return;
@@ -232,10 +225,8 @@ static void send_put_with(struct shard *shard, struct request *request, struct p
 
 static void send_put(struct shard *shard, struct request *request, struct participant *participant, struct view object,
                      const struct digest *base, enum urgency urgency) {
-    const struct view receipts = blob_view(&request->write.committed_receipts);
     ENSURE(request->write.witnessing == NULL);
-    send_put_with(shard, request, participant, object, base, urgency,
-                  receipts.size > 0 ? &(struct proposal){.receipts = receipts} : NULL);
+    send_put_with(shard, request, participant, object, base, urgency, NULL);
 }
 
 bool commit_send_proposal(struct shard *shard, struct request *request, struct participant *replica,
@@ -608,9 +599,6 @@ bool commit_merged(struct shard *shard, struct request *request, struct copy *co
         return false;
     }
     send_payload(shard, request, &(struct payload){.kind = PAYLOAD_PIECES}, (struct view){0});
-    if (origin_has(&request->origin, REQUESTER_MERGES_INTENTS)) {
-        request->origin.requester->resume(shard, request->origin.token, false);
-    }
     return true;
 }
 

@@ -1,13 +1,15 @@
 #include "coordinator/coordinator.h"
 
 #include "consensus/leadership_report.h"
+#include "consensus/logs.h"
+#include "consensus/open_logs.h"
 #include "coordinator/admission.h"
 #include "coordinator/agreement.h"
 #include "coordinator/batch.h"
 #include "coordinator/commit.h"
 #include "coordinator/commit_waits.h"
 #include "coordinator/consistency.h"
-#include "coordinator/intents.h"
+#include "coordinator/repeats.h"
 #include "coordinator/key_lock.h"
 #include "coordinator/lifecycle.h"
 #include "coordinator/locks.h"
@@ -39,7 +41,7 @@ static parked_handler on_loaded;
 static woken_clients_handler on_woken_served;
 
 void coordinator_init(struct shard *shard) {
-    static const struct leader_host host = {intents_inherit, agreement_end_term};
+    static const struct leader_host host = {agreement_merge, agreement_begin_term, agreement_end_term};
     struct coordinator *coordinator = shard->coordinator;
     map_init(&coordinator->requests, 1024);
     map_init(&coordinator->key_locks, 64);
@@ -66,8 +68,7 @@ void coordinator_init(struct shard *shard) {
                                                       proposal_confirm};
     coordinator->hedge_credit = HEDGE_CREDIT_MAX;
     woken_clients_init(shard->woken_clients, on_woken_served);
-    leaders_init(shard, &host);
-    intents_init(shard);
+    logs_init(shard, &host);
 }
 
 void coordinator_release(struct shard *shard) {
@@ -85,7 +86,6 @@ void coordinator_release(struct shard *shard) {
     pool_release(&coordinator->key_lock_pool);
     pool_release(&coordinator->retired_actor_pool);
     woken_clients_release(shard->woken_clients);
-    intents_release(shard);
 }
 
 /* ---- operations ---- */
@@ -93,7 +93,8 @@ void coordinator_release(struct shard *shard) {
 /* Returns true if the operation has been answered, or waits for an election. */
 static bool awaits_leader(struct shard *shard, const struct operation *operation, const struct origin *origin,
                           struct partition partition) {
-    if (!load_fits_disk(shard, operation) && leader_may_serve(shard, partition)) {
+    if (!load_fits_disk(shard, operation) && leader_may_serve(shard, partition) &&
+        !repeats_may_be_answered(shard, partition, &operation->attempt)) {
         origin_answer_because(shard, origin, OUTCOME_REFUSED, REASON_DISK_FULL, DISK_FULL_DETAIL);
         return true;
     }
@@ -415,10 +416,9 @@ static bool may_outlive_deadline(struct shard *shard, const struct request *requ
         return phase_makes_progress(shard, request, since_ms);
     case REQUEST_APPLYING: /* a command on many elements may need thousands of tree nodes from the disk */
         return request->wait == WAIT_DISK &&
-               (operation_is(&request->operation, TRAIT_COMMAND) || request->operation.kind == OPERATION_PROGRAM ||
-                origin_has(&request->origin, REQUESTER_MERGES_INTENTS)) &&
+               (operation_is(&request->operation, TRAIT_COMMAND) || request->operation.kind == OPERATION_PROGRAM) &&
                request_is_local(request) && progress_disk_reads(shard, deadline_ms);
-    case REQUEST_CONFIRMING: /* the round may have a large list to store */
+    case REQUEST_CONFIRMING: /* its section may follow a large one */
         return phase_makes_progress(shard, request, since_ms);
     case REQUEST_COMPUTING:
     case REQUEST_AGREEING:
@@ -489,7 +489,6 @@ void coordinator_tick(struct shard *shard) {
     moving_queues_tick(shard);
     admission_revoke_locks(shard);
     long_locks_attend_queues(shard);
-    intents_tick(shard);
 }
 
 static void on_hedge(struct shard *shard, struct alarm *alarm) {
@@ -538,7 +537,7 @@ uint64_t coordinator_oldest_version(const struct shard *shard) {
 
 struct instant coordinator_oldest_proposal(struct shard *shard) {
     const struct list *active = &shard->coordinator->active;
-    struct instant oldest = intents_oldest_unmerged(shard);
+    struct instant oldest = open_logs_oldest_unshipped(shard);
     LIST_FOR_EACH (const struct request, request, active, active) {
         if (request->state == REQUEST_PROPOSED && (oldest.ns == 0 || request->begun.ns < oldest.ns)) {
             oldest = request->begun;

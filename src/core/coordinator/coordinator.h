@@ -66,7 +66,7 @@ void coordinator_retry_versions(struct shard *shard);
 uint64_t coordinator_oldest_version(const struct shard *shard);
 /* The oldest garbage-collection epoch in which a request began, or UINT64_MAX if there is no request. */
 uint64_t coordinator_oldest_label(const struct shard *shard);
-/* When the oldest proposal or intent began that this shard has not stored yet; 0 if there is none. */
+/* When the oldest proposal or log entry began that this shard has not stored yet; 0 if there is none. */
 struct instant coordinator_oldest_proposal(struct shard *shard);
 /* Whether requests wait for a later step, or the oldest write is slow because disks or peers are behind. */
 bool coordinator_is_behind(const struct shard *shard);

@@ -2,6 +2,7 @@
 
 #include "coordinator/write_turns.h"
 #include "base/mutant.h"
+#include "consensus/logs.h"
 #include "coordinator/batch.h"
 #include "coordinator/commit_waits.h"
 #include "coordinator/key_lock.h"
@@ -11,6 +12,7 @@
 #include "coordinator/optimistic.h"
 #include "coordinator/participants.h"
 #include "coordinator/read.h"
+#include "coordinator/repeats.h"
 #include "coordinator/rerouting.h"
 #include "coordinator/request_events.h"
 #include "coordinator/versioning.h"
@@ -51,17 +53,18 @@ static bool needs_key_lock(const struct request *request) {
     return request_reads_before_writing(request) || attempt_exists(&request->operation.attempt);
 }
 
+static void answer_known_attempt(struct shard *shard, struct request *request);
+
 static void start(struct shard *shard, struct request *request) {
     request->queued_us += waited_us(shard, request);
     if (request_is_linearizable(request)) {
-        leader_check_time(shard, request->partition);
+        logs_check_leader(shard, request->partition);
         if (!leader_serves(shard, request->partition)) {
             request_redirect(shard, request);
             return;
         }
-        if (attempt_is_stale(&request->operation.attempt, leader_term(shard, request->partition))) {
-            const struct result refusal = result_stale_attempt(leader_term(shard, request->partition));
-            request_finish(shard, request, &refusal);
+        if (!repeats_admit(shard, request->partition, &request->operation.attempt)) {
+            answer_known_attempt(shard, request);
             return;
         }
         request->agreement.phase = AGREEMENT_STARTED;
@@ -352,7 +355,7 @@ static bool returns_to_router(struct shard *shard, struct request *request, cons
     struct open_attempt *attempt = request->agreement.attempt;
     if (result->outcome == OUTCOME_INDOUBT && attempt != NULL) {
         request->agreement.attempt = NULL;
-        shard->up.inquire(shard, &request->operation, &request->origin, attempt);
+        shard->up.resend(shard, &request->operation, &request->origin, attempt);
         return true;
     }
     if (!is_redirect(result) || !request_is_local(request) || request->origin.kind == ORIGIN_NOBODY) {
@@ -377,17 +380,18 @@ static void answer(struct shard *shard, struct request *request, struct result r
     }
     if (request->agreement.phase == AGREEMENT_PROPOSED && outcome_is_good(result.outcome)) {
         result.judged_at_ms = request->agreement.judged_at.ms;
+        result.is_logged = request->operation.attempt.is_repeated;
     }
     if (request->write.has_no_op && outcome_is_good(result.outcome)) {
         result = result_of_no_op(shard, request, result);
     }
     result.work_us += request->work_us;
     coordinator->no_replicas += result.outcome == OUTCOME_NOREPLICAS && !is_redirect(&result) ? 1 : 0;
-    const bool is_left_to_inquiry = result.outcome == OUTCOME_INDOUBT && attempt_exists(&request->operation.attempt);
-    coordinator->in_doubt += result.outcome == OUTCOME_INDOUBT && !is_left_to_inquiry ? 1 : 0;
+    const bool is_left_to_origin = result.outcome == OUTCOME_INDOUBT && attempt_exists(&request->operation.attempt);
+    coordinator->in_doubt += result.outcome == OUTCOME_INDOUBT && !is_left_to_origin ? 1 : 0;
     coordinator->no_quorum += result.outcome == OUTCOME_NOQUORUM ? 1 : 0;
     load_measured(shard, shard_now(shard).ns - request->begun.ns);
-    if (request->events.records.size > 0 && (!is_left_to_inquiry || request->write.is_witnessed)) {
+    if (request->events.records.size > 0 && (!is_left_to_origin || request->write.is_witnessed)) {
         request_events_publish(shard, request, result.outcome);
     }
     if (outcome_is_good(result.outcome)) {
@@ -426,7 +430,7 @@ void request_finish_followers(struct shard *shard, struct request *leader, const
     }
 }
 
-/* ---- answers that wait for a round (agreement.h) ---- */
+/* ---- answers without an entry (agreement.h) ---- */
 
 /* A lock is confirmed when its transaction commits, and a blocked client that is woken runs its command again. */
 static bool needs_confirming(const struct request *request, const struct result *result) {
@@ -436,28 +440,33 @@ static bool needs_confirming(const struct request *request, const struct result 
            request->origin.kind != ORIGIN_NOBODY;
 }
 
-static void on_confirmed(struct shard *shard, struct round_waiter *waiter, enum round_end end) {
+static bool sender_confirms(const struct shard *shard, const struct request *request) {
+    return request->origin.confirms && !request->operation.attempt.is_repeated && request->ring == shard->ring &&
+           leader_can_be_confirmed_by(shard, leader_find(shard, request->partition),
+                                      request->origin.source.lane->peer->member);
+}
+
+static void on_confirmed(struct shard *shard, struct log_waiter *waiter, bool has_succeeded) {
     struct request *request = CONTAINER_OF(waiter, struct request, agreement.waiter);
     struct reader reader = reader_of(blob_view(&request->agreement.result));
     struct result result;
-    const bool is_valid = result_decode(&reader, &result);
-    ENSURE(is_valid);
-    if (end == ROUND_SUCCEEDED) {
-        request_finish(shard, request, &result);
-    } else {
+    if (!has_succeeded) {
         request_redirect(shard, request);
+        return;
     }
+    if (request->agreement.has_receipt) {
+        result = repeats_replay(shard, reader.bytes);
+    } else {
+        const bool is_valid = result_decode(&reader, &result);
+        ENSURE(is_valid);
+    }
+    request_finish(shard, request, &result);
 }
 
-/* The key need not stay locked, because the answer holds as of now if the round succeeds. */
-static void confirm(struct shard *shard, struct request *request, struct result result) {
-    struct buffer encoded = {0};
-    result.judged_at_ms = request_wall(shard, request).ms;
-    result_encode(&encoded, &result);
-    request_keep(shard, &request->agreement.result, buffer_view(&encoded));
+/* The caller adds the waiter. */
+static void enter_confirming(struct shard *shard, struct request *request, struct view encoded) {
+    request_keep(shard, &request->agreement.result, encoded);
     shard->coordinator->confirming_bytes += request->agreement.result.size;
-    buffer_release(&encoded);
-    request_finish_followers(shard, request, &result);
     request->state = REQUEST_CONFIRMING;
     request->agreement.phase = AGREEMENT_CONFIRMING;
     request->agreement.waiter.on_end = on_confirmed;
@@ -466,11 +475,43 @@ static void confirm(struct shard *shard, struct request *request, struct result 
         timers_schedule(&shard->timers, &request->deadline.timer,
                         instant_after_ms(request->begun, request->operation.deadline_ms));
     }
-    leader_await_round(shard, leader_find(shard, request->partition), NEEDS_CONFIRM, &request->agreement.waiter);
+}
+
+/* The key need not stay locked, because the answer holds as of now if the term is confirmed. The answer to a repeated
+ * attempt goes into the log instead, so that no other copy can write later. */
+static void confirm(struct shard *shard, struct request *request, struct result result) {
+    struct leader *leader = leader_find(shard, request->partition);
+    struct buffer encoded = {0};
+    result.judged_at_ms = request_wall(shard, request).ms;
+    result.is_logged = request->operation.attempt.is_repeated;
+    result_encode(&encoded, &result);
+    if (result.is_logged) {
+        repeats_log_reply(shard, leader, &request->operation.attempt, &result);
+        leader_await_commit(shard, leader, &request->agreement.waiter);
+    } else {
+        leader_await_confirmation(shard, leader, &request->agreement.waiter);
+    }
+    request_finish_followers(shard, request, &result);
+    enter_confirming(shard, request, buffer_view(&encoded));
+    buffer_release(&encoded);
     request_unlock(shard, request);
 }
 
-/* Any number of reads can wait for one round, and each keeps its result meanwhile. */
+static void answer_known_attempt(struct shard *shard, struct request *request) {
+    struct leader *leader = leader_find(shard, request->partition);
+    const struct log_receipt *receipt = log_receipts_find(&leader_log(leader)->receipts, request->operation.attempt.id);
+    if (receipt == NULL) {
+        const struct result refusal = repeats_refusal(leader, &request->operation.attempt);
+        request_finish(shard, request, &refusal);
+        return;
+    }
+    enter_confirming(shard, request, receipt->body);
+    request->agreement.has_receipt = true;
+    leader_await_commit(shard, leader, &request->agreement.waiter);
+    request_unlock(shard, request);
+}
+
+/* Any number of reads can wait for one confirmation, and each keeps its result meanwhile. */
 static bool has_room_to_confirm(const struct shard *shard, const struct request *request, const struct result *result) {
     return result->object.size < MEMORY_LARGE_BYTES ||
            !large_reads_may_postpone(shard, &request->operation, &request->origin) ||
@@ -504,13 +545,18 @@ static bool merge_ends_lock(const struct shard *shard, const struct request *req
 }
 
 void request_finish(struct shard *shard, struct request *request, const struct result *result) {
-    struct result postponement;
+    struct result replacement;
     if (needs_confirming(request, result)) {
         if (!leader_serves(shard, request->partition)) {
             result = &not_leader;
+        } else if (sender_confirms(shard, request)) {
+            replacement = *result;
+            replacement.judged_at_ms = request_wall(shard, request).ms;
+            replacement.unconfirmed_term = leader_find(shard, request->partition)->term.counter;
+            result = &replacement;
         } else if (!has_room_to_confirm(shard, request, result)) {
-            postponement = large_reads_postponement(shard, result->object.size);
-            result = &postponement;
+            replacement = large_reads_postponement(shard, result->object.size);
+            result = &replacement;
         } else {
             confirm(shard, request, *result);
             return;

@@ -58,6 +58,7 @@ static void keep_answer(struct shard *shard, struct request *request, const stru
     struct held_message message = {
         .hold = request->id,
         .holder = ring_member(shard->ring, shard->self)->id,
+        .holder_shard = (uint8_t)shard->options.shard_index,
         .stamp = request->write.version.stamp,
         .object = copy->record.object_bytes,
     };

@@ -140,15 +140,6 @@ static bool decode_delta(struct shard *shard, struct view bytes, struct object *
 
 /* ---- writing to W nodes ---- */
 
-/* The request that has proposed an intent has used its actor, but has stored nothing. */
-static void take_over_from_holder(const struct shard *shard, const struct request *request, struct copy *copy) {
-    const struct request *holder = request_find(shard, request->operation.merge.holder);
-    if (holder != NULL && holder->write.version.after.actor != 0) {
-        copy->record.local = holder->write.version.after;
-        copy->writer = request_sole_client(holder);
-    }
-}
-
 /* A copy that has the delta already is written and sent all the same, since it may be the only one. `lock`
  * is NULL in a replay. */
 static void write_delta(struct shard *shard, struct request *request, const struct object *delta,
@@ -156,25 +147,15 @@ static void write_delta(struct shard *shard, struct request *request, const stru
     struct delta_merge merge;
     const struct object *merged = &merge.result.object;
     const struct hybrid_time locked_at = {request->operation.merge.locked_at};
-    struct request *holder =
-        request_is_linearizable(request) ? NULL : find_lock(shard, request->operation.key, locked_at, lock);
+    struct request *holder = find_lock(shard, request->operation.key, locked_at, lock);
     enum storage_status status =
-        merge_with_copy(shard, request->partition, request->operation.key, delta,
-                        request_is_linearizable(request) ? MERGE_MAY_USE_TASK : MERGE_AT_ONCE, holder, &merge);
+        merge_with_copy(shard, request->partition, request->operation.key, delta, MERGE_AT_ONCE, holder, &merge);
     if (status == STORAGE_PENDING) {
         request_await_disk(shard, request, WAIT_DISK);
         return;
     }
     if (status != STORAGE_FOUND || !context_fits(&merged->context)) {
         request_fail(shard, request);
-        return;
-    }
-    if (request_is_linearizable(request)) {
-        take_over_from_holder(shard, request, &merge.copy);
-        replica_trace_stored(shard, request->operation.key, merged, false);
-        if (commit_merged(shard, request, &merge.copy, merged, delta)) {
-            commit_advance(shard, request);
-        }
         return;
     }
     const struct view key = arena_copy(&shard->scratch, request->operation.key);
@@ -212,21 +193,16 @@ void merge_write_begin(struct shard *shard, struct request *request) {
     request->state = REQUEST_APPLYING;
     if (!reader_finished(&reader) || !decode_delta(shard, request->operation.value, &sent)) {
         request_refuse(shard, request, VIEW("ERR internal error: the redo record is malformed"));
-    } else if (label_refuses(shard, label, false) && !request_is_linearizable(request)) {
+    } else if (label_refuses(shard, label, false)) {
         /* The transaction ended before an epoch that has passed. */
         request_finish_with(shard, request, OUTCOME_DONE, "");
     } else if (!floor_leaves(shard, request->operation.key, &sent, &delta)) {
         /* The delta counts as written, and as removed by the flush. */
         request_trace(shard, request, (struct trace_record){.kind = TRACE_REDO_MERGE, .object = &sent});
-        if (origin_has(&request->origin, REQUESTER_MERGES_INTENTS)) {
-            request->origin.requester->resume(shard, request->origin.token, false);
-        } else {
-            locks_release_granted(shard, request->operation.key,
-                                  (struct hybrid_time){request->operation.merge.locked_at});
-        }
+        locks_release_granted(shard, request->operation.key, (struct hybrid_time){request->operation.merge.locked_at});
         request_finish_with(shard, request, OUTCOME_DONE, "");
     } else if (label_refuses(shard, label, is_hint) || !label_is_learnt(shard) ||
-               (request_is_linearizable(request) ? is_hint : !participants_suffice_to_write(shard, request))) {
+               !participants_suffice_to_write(shard, request)) {
         request_fail(shard, request);
     } else {
         delta.lifetime = lifetime_of_delta(shard, request->operation.key, &delta);
@@ -238,6 +214,57 @@ void merge_write_begin(struct shard *shard, struct request *request) {
 
 /* ---- writing to this replica alone ---- */
 
+/* This node has made the delta, and has now stored it. */
+static void finish_own_write(struct shard *shard, struct partition partition, struct view key, const struct copy *copy,
+                             const struct object *delta) {
+    if (shipping_is_on(shard)) {
+        buffer_clear(&shard->encoded);
+        object_encode(&shard->encoded, delta);
+        const struct message_put put =
+            replica_put_message(shard, shard->ring, partition, key, buffer_view(&shard->encoded));
+        bundle_ship(shard, &put, shard_now(shard));
+    }
+    shard->coordinator->puts++;
+    versioning_forget_retired(shard, key, copy->record.local.actor);
+}
+
+/* A delta that a flush has removed counts as written. The holder has used its actor, but has stored nothing. */
+enum storage_status merge_write_from_log(struct shard *shard, struct partition partition, const struct log_write *write,
+                                         const struct request *holder) {
+    struct delta_merge merge;
+    struct object sent;
+    struct object delta;
+    if (!decode_delta(shard, write->delta, &sent) || !label_is_learnt(shard) ||
+        replica_family(shard, partition) == STORAGE_HINTS) {
+        return STORAGE_ERROR;
+    }
+    if (!floor_leaves(shard, write->key, &sent, &delta)) {
+        if (shard_traces_keys(shard)) {
+            shard_trace(shard, &(struct trace_record){.kind = TRACE_REDO_MERGE, .key = write->key, .object = &sent});
+        }
+        return STORAGE_FOUND;
+    }
+    delta.lifetime = lifetime_of_delta(shard, write->key, &delta);
+    delta.mark = LABEL_FIRST;
+    clock_observe(&shard->clock, shard_wall(shard), object_greatest_time(&delta));
+    const enum storage_status status =
+        merge_with_copy(shard, partition, write->key, &delta, MERGE_MAY_USE_TASK, NULL, &merge);
+    if (status != STORAGE_FOUND || !context_fits(&merge.result.object.context)) {
+        return status == STORAGE_PENDING ? STORAGE_PENDING : STORAGE_ERROR;
+    }
+    if (holder != NULL && holder->write.version.after.actor != 0) {
+        merge.copy.record.local = holder->write.version.after;
+        merge.copy.writer = request_sole_client(holder);
+    }
+    replica_trace_stored(shard, write->key, &merge.result.object, false);
+    if (replica_store(shard, partition, write->key, &merge.copy, &merge.result.object, DURABILITY_NONE, NULL) ==
+        STORAGE_ERROR) {
+        return STORAGE_ERROR;
+    }
+    finish_own_write(shard, partition, write->key, &merge.copy, &delta);
+    return STORAGE_FOUND;
+}
+
 /* `request` is the key's lock. The key stays locked, because the commit could still be lost with this disk. */
 static enum storage_status store_at_holder(struct shard *shard, struct request *request, const struct redo_lock *lock,
                                            struct delta_merge *merge, const struct object *delta) {
@@ -246,15 +273,7 @@ static enum storage_status store_at_holder(struct shard *shard, struct request *
     if (replica_write(shard, request->partition, key, &merge->copy, &merge->result.object, 0, 0) == STORAGE_ERROR) {
         return STORAGE_ERROR;
     }
-    if (shipping_is_on(shard)) {
-        buffer_clear(&shard->encoded);
-        object_encode(&shard->encoded, delta);
-        const struct message_put put =
-            replica_put_message(shard, shard->ring, request->partition, key, buffer_view(&shard->encoded));
-        bundle_ship(shard, &put, shard_now(shard));
-    }
-    shard->coordinator->puts++;
-    versioning_forget_retired(shard, key, merge->copy.record.local.actor);
+    finish_own_write(shard, request->partition, key, &merge->copy, delta);
     note_merged(shard, request, keeps_actor, lock->arrivals);
     return STORAGE_FOUND;
 }

@@ -3,9 +3,7 @@
  *
  * The transaction's own lock on the key may still exist here, because it was kept for this write (locks.h). It ends
  * when W nodes have the delta. With keyspace events, it lasts until the transaction has raised them, so that they come
- * before those of the key's next write.
- *
- * A leader stores the deltas of its committed intents in the same way (intents.h). */
+ * before those of the key's next write. */
 #ifndef GRAMME_CORE_COORDINATOR_MERGE_WRITE_H
 #define GRAMME_CORE_COORDINATOR_MERGE_WRITE_H
 
@@ -27,6 +25,11 @@ enum storage_status merge_write_under_lock(struct shard *shard, const struct req
 /* Loads the key's copy, and merges the delta of a PROPOSED request with it. Returns FOUND, PENDING or an error. */
 enum storage_status merge_write_own_delta(struct shard *shard, const struct request *request,
                                           const struct object *delta, struct copy *ret_copy, struct object *ret_merged);
+
+/* Merges a committed write of the log into the leader's copy without an fsync, and ships it to the other regions.
+ * `holder` is the request that has made the delta, or NULL. Returns FOUND, PENDING or ERROR. */
+enum storage_status merge_write_from_log(struct shard *shard, struct partition partition, const struct log_write *write,
+                                         const struct request *holder);
 
 /* Merges the delta into this replica's copy alone, for a commit in one step (transactions/commit/one_step.h). `label`
  * is the record's epoch. Returns FOUND without waiting for the disk, PENDING if the caller must park on the key, or

@@ -26,7 +26,7 @@ static void add_receipt(struct shard *shard, const struct request *leader, const
         struct receipt_body body = {.result = request_kept_reply(request),
                                     .events = blob_view(&request->events.records)};
         body.result.judged_at_ms = leader->agreement.judged_at.ms;
-        receipt_add(&shard->attempts->receipts, &shard->attempts->field, attempt->id, has_reply ? &body : NULL);
+        receipt_add(&shard->attempts->receipts, &shard->attempts->field, attempt, has_reply ? &body : NULL);
     }
 }
 

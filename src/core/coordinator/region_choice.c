@@ -126,7 +126,8 @@ static bool is_coordinated_by_key(const struct shard *shard, const struct operat
         return (operation->ttl_conditions & TTL_IF_SOME) != 0 &&
                keyspace_of_key(shard->options.keyspaces, operation->key)->regions.home[0] != '\0';
     }
-    return operation_is_read(operation) || operation->kind == OPERATION_MERGE || operation_writes_key(operation);
+    return operation_is_read(operation) || operation->kind == OPERATION_MERGE || operation_writes_key(operation) ||
+           (operation->kind == OPERATION_ASK_LEADER && operation->ask_leader.is_of_key);
 }
 
 struct ring *region_choose(const struct shard *shard, const struct operation *operation) {

@@ -2,7 +2,6 @@
 
 #include "consensus/expiry_time.h"
 #include "failover/attempts.h"
-#include "failover/receipts.h"
 #include "failover/witnessing.h"
 #include "links/progress.h"
 #include "replica/cache/cache_usage.h"
@@ -138,7 +137,6 @@ void request_free(struct shard *shard, struct request *request) {
         witnessing_cancel(shard, request->write.witnessing);
     }
     if (request->agreement.attempt != NULL) {
-        receipts_free_own(shard, request->agreement.attempt->attempt.id);
         attempt_close(shard, request->agreement.attempt);
     }
     map_remove(&coordinator->requests, &request->node);
@@ -164,7 +162,6 @@ void request_free(struct shard *shard, struct request *request) {
     blob_give(&shard->blobs, &request->write.siblings);
     blob_give(&shard->blobs, &request->write.reported);
     blob_give(&shard->blobs, &request->write.whole);
-    blob_give(&shard->blobs, &request->write.committed_receipts);
     blob_give(&shard->blobs, &request->write.removed_item);
     blob_give(&shard->blobs, &request->reply.object);
     blob_give(&shard->blobs, &request->reply.context);

@@ -138,13 +138,12 @@ struct request_write {
     struct blob siblings;     /* the encoded join of the contexts that replicas reported */
     struct blob reported;     /* likewise, of the dot sets of their collection parts */
     struct blob whole;        /* what any node can merge, if the replicas got less or the key has a collection part */
-    struct blob committed_receipts; /* of the intent whose delta it merges */
-    struct blob removed_item;       /* a list item whose lease ends when the write succeeds */
-    struct witnessing *witnessing;  /* while it waits for a witness */
-    uint64_t base_fingerprint;      /* PROPOSED: of the collection part that it was applied to */
-    bool is_witnessed;              /* its attempt can no longer be void */
-    bool delays_unlocked_write;     /* which has met its proposal, and waits with WAIT_TIMESTAMP */
-    bool trusts_own_copy;           /* optimistic.h */
+    struct blob removed_item; /* a list item whose lease ends when the write succeeds */
+    struct witnessing *witnessing; /* while it waits for a witness */
+    uint64_t base_fingerprint;     /* PROPOSED: of the collection part that it was applied to */
+    bool is_witnessed;             /* its attempt can no longer be void */
+    bool delays_unlocked_write;    /* which has met its proposal, and waits with WAIT_TIMESTAMP */
+    bool trusts_own_copy;          /* optimistic.h */
     struct write_receipts receipts;
     struct wall_time renewal_deadline; /* shared/renewals.h */
     bool has_no_op;                    /* no_ops.h */
@@ -185,20 +184,21 @@ struct request_events {
 
 /* How far a request on a linearizable key is. */
 enum agreement_phase {
-    AGREEMENT_NONE,     /* its answer needs no round, because it has not looked at the key */
+    AGREEMENT_NONE,     /* its answer needs no confirmation, because it has not looked at the key */
     AGREEMENT_STARTED,  /* its answer must be confirmed */
-    AGREEMENT_PROPOSED, /* its answer depends on its intent */
+    AGREEMENT_PROPOSED, /* its answer depends on its entry */
     AGREEMENT_CONFIRMING,
 };
 
 struct request_agreement {
     enum agreement_phase phase;
-    enum { LOCK_ENDS_WITH_MERGE, LOCK_KEPT, LOCK_KEPT_AFTER_MERGE } kept; /* for its transaction's messages */
-    struct round_waiter waiter;
+    struct log_waiter waiter;
     struct open_attempt *attempt; /* of a client of this node; or NULL */
     struct wall_time judged_at;   /* PROPOSED: when it was applied */
-    size_t bytes;                 /* of its intent */
+    uint64_t index;               /* PROPOSED: of the change that has added its entry */
+    size_t bytes;                 /* of that change */
     struct blob result;           /* CONFIRMING: encoded */
+    bool has_receipt;             /* CONFIRMING: `result` is the body of an earlier copy's receipt instead */
     bool is_part;                 /* see agreement_count_as_part() */
 };
 

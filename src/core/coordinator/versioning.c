@@ -147,7 +147,7 @@ static bool next_timestamp(struct shard *shard, const struct request *request, c
     latest = max_u64(latest, copy->object.lifetime.after.value);
     latest = max_u64(latest, flushed);
     if (request_is_linearizable(request)) {
-        latest = max_u64(latest, expiry_time_floor(&leader_find(shard, request->partition)->list).value);
+        latest = max_u64(latest, expiry_time_floor(&leader_log(leader_find(shard, request->partition))->head).value);
     }
     const struct hybrid_time above = {latest + 1};
     if (clock_stamp(&shard->clock, shard_wall(shard), above, ret_time)) {

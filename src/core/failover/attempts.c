@@ -1,12 +1,11 @@
 #include "failover/attempts.h"
 
-#include "consensus/acceptor.h"
+#include "base/numbers.h"
 #include "handover/router_choice.h"
 #include "links/lane.h"
 #include "members/flush.h"
 #include "replica/label.h"
 #include "shared/shard_state.h"
-#include "wire/two_phase_message.h"
 
 void attempts_init(struct shard *shard) {
     struct attempts *attempts = ARENA_ZEROED(&shard->permanent, struct attempts, 1);
@@ -52,8 +51,6 @@ bool process_find_member(const struct shard *shard, uint64_t process, struct mem
 /* Any other write can be repeated, or has no client. */
 static bool needs_attempt(const struct operation *operation) {
     switch (operation->kind) {
-    case OPERATION_COMMIT_STEP:
-        return operation->value.size > 0 && operation->value.data[0] == TWO_PHASE_COMMIT;
     case OPERATION_RESTORE:
         return operation_is_linearizable(operation);
     case OPERATION_PUT:
@@ -70,22 +67,20 @@ static bool needs_attempt(const struct operation *operation) {
     }
 }
 
-/* A wrong guess is safe. One that is too low costs a refusal, and one that is too high costs an inquiry an election. */
-static uint64_t expected_term(const struct shard *shard, const struct ring *ring, struct partition partition) {
-    const uint64_t *reported = shard->attempts->terms[ring_home(ring).value];
-    const struct acceptor *acceptor =
-        ring_home(ring).value == ring_home(shard->ring).value ? acceptor_of(shard, partition) : NULL;
-    const uint64_t known =
-        max_u64(reported != NULL ? reported[partition.value] : 0, acceptor != NULL ? acceptor->promise.counter : 0);
-    return known != 0 ? known : term_counter_floor(shard->options.keyspaces->version) + 1;
+void attempts_pass_horizon(struct shard *shard, uint64_t horizon) {
+    const uint64_t next = min_u64(horizon, ATTEMPT_NUMBER_MAX / 2) / LIMIT_SHARDS + 1;
+    shard->attempts->next_number =
+        max_u64(shard->attempts->next_number, next * LIMIT_SHARDS + shard->options.shard_index);
 }
 
-void attempts_learn_term(struct shard *shard, const struct ring *ring, struct partition partition, uint64_t term) {
-    uint64_t **reported = &shard->attempts->terms[ring_home(ring).value];
-    if (*reported == NULL) {
-        *reported = ARENA_ZEROED(&shard->permanent, uint64_t, ring_partition_count(ring));
-    }
-    (*reported)[partition.value] = term;
+/* Numbers follow the clock, so that those of a new process are seldom below the floor of a log. Nothing else depends
+ * on that. */
+uint64_t attempts_take_number(struct shard *shard) {
+    enum { NUMBERS_PER_MS_BITS = 16 };
+    attempts_pass_horizon(shard, min_u64(shard_wall(shard).ms, UINT64_MAX >> NUMBERS_PER_MS_BITS)
+                                     << NUMBERS_PER_MS_BITS);
+    shard->attempts->next_number += LIMIT_SHARDS;
+    return shard->attempts->next_number - LIMIT_SHARDS;
 }
 
 /* All origins that reach the same nodes choose alike, so their attempts can share a batch. */
@@ -100,50 +95,55 @@ static void choose_witnesses(const struct shard *shard, const struct ring *ring,
     }
 }
 
-/* A transaction on several slots is forwarded only to its home region, or away from an impaired node. If it is
- * linearizable, it need not write the partition whose term it would name. */
-static struct attempt plan(const struct shard *shard, const struct operation *operation, const struct ring *ring,
-                           struct partition partition, struct member_index coordinator) {
-    const struct transaction_options transaction = operation_transaction(operation);
-    struct attempt attempt = {0};
-    if (operation_is_linearizable(operation) || operation->kind == OPERATION_COMMIT_STEP) {
-        return (struct attempt){.term = expected_term(shard, ring, partition)};
+static struct list *logged_in(struct shard *shard, struct partition partition) {
+    struct attempts *attempts = shard->attempts;
+    if (attempts->logged == NULL) {
+        attempts->logged = ARENA_ARRAY(&shard->permanent, struct list, ring_partition_count(shard->ring));
+        for (uint32_t i = 0; i < ring_partition_count(shard->ring); i++) {
+            list_init(&attempts->logged[i]);
+        }
     }
-    const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, operation->key);
-    if (keyspace_is_linearizable(keyspace)) {
-        attempt.term = transaction.in_steps || transaction.may_fall_back ? 0 : expected_term(shard, ring, partition);
-    } else if (ring_replica_count(ring) > 1 && operation->value.size < RECEIPT_BYTES_MAX &&
-               (operation->write_quorum != 0 ? operation->write_quorum : keyspace->write_quorum) > 1) {
-        choose_witnesses(shard, ring, partition, coordinator, &attempt);
-    }
-    return attempt;
+    return &attempts->logged[partition.value];
 }
 
+/* A transaction on several keys has no flag that says whether it is linearizable (coordinator/consistency.h). */
 struct open_attempt *attempt_open(struct shard *shard, const struct operation *operation, const struct ring *ring,
                                   struct partition partition, struct member_index coordinator) {
     struct attempts *attempts = shard->attempts;
+    struct attempt attempt = {0};
     if (!needs_attempt(operation) || attempt_exists(&operation->attempt)) {
         return NULL;
     }
-    struct attempt attempt = plan(shard, operation, ring, partition, coordinator);
-    if (attempt.term == 0 && attempt.witnesses[0] == 0) {
+    const struct keyspace *keyspace =
+        operation_is_linearizable(operation) ? NULL : keyspace_of_key(shard->options.keyspaces, operation->key);
+    const bool is_logged = keyspace == NULL || keyspace_is_linearizable(keyspace);
+    if (!is_logged && ring_replica_count(ring) > 1 && operation->value.size < RECEIPT_BYTES_MAX &&
+        (operation->write_quorum != 0 ? operation->write_quorum : keyspace->write_quorum) > 1) {
+        choose_witnesses(shard, ring, partition, coordinator, &attempt);
+    }
+    if (!is_logged && attempt.witnesses[0] == 0) {
         return NULL;
     }
-    attempt.id = (struct attempt_id){attempts->process, attempts->next_number};
-    attempts->next_number += LIMIT_SHARDS;
+    attempt.id = (struct attempt_id){attempts->process, attempts_take_number(shard)};
     struct open_attempt *open = pool_take(&attempts->pool);
     open->attempt = attempt;
     open->partition = partition;
     open->began = shard_now(shard);
     open->epoch = shard->label->now;
     open->flush_words = shard->flush->words;
-    open->placement_mark = ring_placement_mark(ring, partition);
     list_push_back(&attempts->open, &open->link);
+    if (is_logged) {
+        struct list *logged = logged_in(shard, partition);
+        list_push_back(logged, &open->in_partition);
+        open->attempt.lowest_open =
+            CONTAINER_OF(list_first(logged), struct open_attempt, in_partition)->attempt.id.number;
+    }
     return open;
 }
 
 void attempt_close(struct shard *shard, struct open_attempt *open) {
     list_remove(&open->link);
+    list_remove_if_linked(&open->in_partition);
     pool_give(&shard->attempts->pool, open);
 }
 

@@ -2,7 +2,8 @@
  * until the origin no longer needs to know its outcome. Other nodes keep its receipts for that long (receipts.h).
  *
  * Invariants:
- * - An attempt is sent to one coordinator, once.
+ * - An attempt with witnesses is sent to one coordinator, once. A logged one may be sent again (routing/resending.h).
+ * - Numbers only grow.
  * - An open attempt holds back the garbage-collection epoch in which it began. */
 #ifndef GRAMME_CORE_FAILOVER_ATTEMPTS_H
 #define GRAMME_CORE_FAILOVER_ATTEMPTS_H
@@ -15,13 +16,13 @@
 
 struct open_attempt {
     struct list_node link;
+    struct list_node in_partition; /* if it is logged */
     struct attempt attempt;
     struct partition partition;
     /* The state of this shard when the attempt began. */
     struct instant began;
     uint64_t epoch;
     uint64_t flush_words;
-    uint64_t placement_mark;
 };
 
 struct attempts {
@@ -29,9 +30,9 @@ struct attempts {
     uint64_t next_number; /* its remainder by LIMIT_SHARDS is this shard's index */
     struct list open;
     struct pool pool;
-    uint64_t *terms[LIMIT_REGIONS]; /* by partition, as its leaders have reported them; or NULL */
-    struct buffer receipts;         /* scratch space for a series of receipts */
-    struct buffer field;            /* scratch space for wire/attempt_message.h */
+    struct list *logged;    /* the open ones that are logged, by partition; or NULL */
+    struct buffer receipts; /* scratch space for a series of receipts */
+    struct buffer field;    /* scratch space for wire/attempt_message.h */
 };
 
 void attempts_init(struct shard *shard);
@@ -43,8 +44,9 @@ void attempts_tick(struct shard *shard);
 struct open_attempt *attempt_open(struct shard *shard, const struct operation *operation, const struct ring *ring,
                                   struct partition partition, struct member_index coordinator);
 void attempt_close(struct shard *shard, struct open_attempt *open);
-/* A leader in that ring's region has refused an attempt that named an earlier term. */
-void attempts_learn_term(struct shard *shard, const struct ring *ring, struct partition partition, uint64_t term);
+uint64_t attempts_take_number(struct shard *shard);
+/* Makes all later numbers greater than a log's horizon. */
+void attempts_pass_horizon(struct shard *shard, uint64_t horizon);
 
 /* The numbers are in scratch memory. */
 struct open_attempts attempts_list(struct shard *shard);

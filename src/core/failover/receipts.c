@@ -1,6 +1,7 @@
 #include "failover/receipts.h"
 
 #include "base/map.h"
+#include "consensus/acceptor.h"
 #include "failover/attempts.h"
 #include "links/lane.h"
 #include "replica/replica.h"
@@ -72,7 +73,7 @@ void receipts_release(struct shard *shard) {
 }
 
 void receipts_figures(const struct shard *shard, const struct figure_list *list) {
-    figure_level(list, VIEW("gramme_receipt_bytes"), shard->receipts->bytes);
+    figure_level(list, VIEW("gramme_receipt_bytes"), shard->receipts->bytes + shard->acceptors->memory.receipt_bytes);
 }
 
 /* ---- the table ---- */
@@ -81,14 +82,10 @@ static uint64_t hash_of(struct attempt_id id) {
     return id.process * (2 * (id.number % LIMIT_SHARDS) + 1) + id.number / LIMIT_SHARDS;
 }
 
-static bool is_same(struct attempt_id a, struct attempt_id b) {
-    return a.process == b.process && a.number == b.number;
-}
-
 static struct known_origin *origin_of_attempt(struct shard *shard, struct attempt_id id) {
-    const struct attempt_id name = {id.process, id.number % LIMIT_SHARDS};
+    const struct attempt_id name = attempt_origin_name(id);
     MAP_FOR_EACH_MATCH (struct known_origin, origin, node, &shard->receipts->origins, hash_of(name)) {
-        if (is_same(origin->name, name)) {
+        if (attempt_id_equal(origin->name, name)) {
             return origin;
         }
     }
@@ -103,7 +100,7 @@ static struct known_origin *origin_of_attempt(struct shard *shard, struct attemp
 static struct entry *next_entry(const struct shard *shard, struct attempt_id id, const struct entry *previous) {
     struct map_node *node =
         previous != NULL ? map_next(&previous->node) : map_first(&shard->receipts->entries, hash_of(id));
-    while (node != NULL && !is_same(CONTAINER_OF(node, struct entry, node)->id, id)) {
+    while (node != NULL && !attempt_id_equal(CONTAINER_OF(node, struct entry, node)->id, id)) {
         node = map_next(node);
     }
     return ITEM_OF(node, struct entry, node);
@@ -156,12 +153,12 @@ static struct view copy_to(uint8_t **to, struct view bytes) {
     return copy;
 }
 
-/* A write of an eventually consistent key cannot be finished without its deltas, so its replies are then useless. */
+/* A write cannot be finished without its deltas, so its replies are then useless. */
 static void keep(struct shard *shard, const struct proposal *proposal, uint32_t count, enum kept_kind kind,
                  struct member_index coordinator) {
     const size_t bytes = proposal->receipts.size + proposal->entries.size;
-    const bool is_whole = (proposal->id == 0 || proposal->entries.size > 0) &&
-                          shard->receipts->bytes + bytes <= shard->load.budget.receipt_bytes;
+    const bool is_whole =
+        proposal->entries.size > 0 && shard->receipts->bytes + bytes <= shard->load.budget.receipt_bytes;
     struct kept_write *write = write_new(shard, kind, proposal->partition, count, is_whole ? bytes : 0);
     uint8_t *to = (uint8_t *)&write->entries[count];
     struct reader receipts = reader_of(proposal->receipts);
@@ -186,7 +183,7 @@ static struct survey survey_of(struct shard *shard, const struct proposal *propo
     struct survey survey = {0};
     struct reader receipts = reader_of(proposal->receipts);
     for (struct receipt receipt; receipt_read(&receipts, &receipt); survey.count++) {
-        survey.is_fenced |= proposal->id != 0 && receipt.id.number < origin_of_attempt(shard, receipt.id)->horizon;
+        survey.is_fenced |= receipt.id.number < origin_of_attempt(shard, receipt.id)->horizon;
         for (const struct entry *entry = NULL; (entry = next_entry(shard, receipt.id, entry)) != NULL;) {
             survey.is_fenced |= entry->write->kind == KEPT_FENCE;
             survey.is_duplicate |= entry->write->kind != KEPT_FENCE && entry->write->proposal == proposal->id;
@@ -198,14 +195,6 @@ static struct survey survey_of(struct shard *shard, const struct proposal *propo
 static bool is_own_partition(const struct shard *shard, struct partition partition) {
     return partition.value < ring_partition_count(shard->ring) &&
            shard_of_partition(shard, partition) == shard->options.shard_index;
-}
-
-void receipts_keep_committed(struct shard *shard, struct partition partition, struct view receipts) {
-    const struct proposal proposal = {.partition = partition, .receipts = receipts};
-    const struct survey survey = survey_of(shard, &proposal);
-    if (survey.count > 0 && !survey.is_duplicate && is_own_partition(shard, partition)) {
-        keep(shard, &proposal, survey.count, KEPT_WITH_PUT, shard->self);
-    }
 }
 
 /* A proposal that arrives twice must not be accepted after it was rejected. */
@@ -270,9 +259,7 @@ void receipts_on_put(struct shard *shard, const struct source *source, struct vi
         return;
     }
     proposal.partition = put.partition;
-    if (proposal.id == 0) {
-        receipts_keep_committed(shard, put.partition, proposal.receipts);
-    } else if (!accepts(shard, source, &proposal, &put)) {
+    if (!accepts(shard, source, &proposal, &put)) {
         return;
     }
     put.flags &= (uint8_t)~PUT_CHANGE;
@@ -282,7 +269,7 @@ void receipts_on_put(struct shard *shard, const struct source *source, struct vi
 
 void receipts_on_proposal(struct shard *shard, const struct source *source, struct view body) {
     struct proposal proposal;
-    if (source->lane != NULL && proposal_decode(body, &proposal) && proposal.id != 0) {
+    if (source->lane != NULL && proposal_decode(body, &proposal)) {
         (void)accepts(shard, source, &proposal, NULL);
     }
 }

@@ -1,5 +1,5 @@
-/* The receipts and fences that this shard keeps for other shards' attempts, as a witness or as a replica of
- * linearizable keys (docs/internals/failover.md). They are only in memory.
+/* The receipts and fences that this shard keeps for other shards' attempts, as their witness
+ * (docs/internals/failover.md). They are only in memory.
  *
  * Invariants:
  * - An inquiry about an open attempt is answered with "none" only if this process has never had its receipt.
@@ -15,8 +15,6 @@ void receipts_init(struct shard *shard);
 void receipts_release(struct shard *shard);
 void receipts_figures(const struct shard *shard, const struct figure_list *list);
 
-/* Keeps the receipts of a committed intent. */
-void receipts_keep_committed(struct shard *shard, struct partition partition, struct view receipts);
 /* Takes every PUT, and passes it on to the replica unless it has a proposal that is not accepted. */
 void receipts_on_put(struct shard *shard, const struct source *source, struct view body, struct view tagged);
 void receipts_on_proposal(struct shard *shard, const struct source *source, struct view body);

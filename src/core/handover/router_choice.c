@@ -1,7 +1,7 @@
 #include "handover/router_choice.h"
 
 #include "base/mutant.h"
-#include "consensus/leader.h"
+#include "consensus/terms.h"
 #include "handover/handover_state.h"
 #include "links/lane.h"
 #include "members/roster.h"

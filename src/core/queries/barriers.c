@@ -1,6 +1,6 @@
 #include "queries/barriers.h"
 
-#include "consensus/open_lists.h"
+#include "consensus/open_logs.h"
 #include "queries/listing.h"
 #include "routing/leader_questions.h"
 #include "shared/shard_state.h"
@@ -26,13 +26,13 @@ static void on_answer(struct shard *shard, uint64_t address, const struct result
 void barriers_begin(struct shard *shard, const struct origin *origin) {
     static const struct requester requester = {.answer = on_answer};
     size_t count;
-    const struct partition *partitions = open_lists_find(shard, &count);
+    const struct partition *partitions = open_logs_find(shard, &count);
     const struct blob memory = blob_take(&shard->blobs, sizeof(struct barrier));
     struct barrier *barrier = (void *)memory.data;
     *barrier = (struct barrier){.origin = *origin, .memory = memory, .awaited = count + 1};
     const struct origin own = origin_of(&requester, (uintptr_t)barrier);
     for (size_t i = 0; i < count; i++) {
-        leader_question_send(shard, partitions[i], TWO_PHASE_BARRIER, (struct transaction_id){0},
+        leader_question_send(shard, partitions[i], (struct leader_question){.kind = QUESTION_BARRIER},
                              shard->options.deadline_ms / 2, &own);
     }
     on_answer(shard, (uintptr_t)barrier, NULL);

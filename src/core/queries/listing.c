@@ -356,8 +356,8 @@ static const struct value *shown_value(struct shard *shard, struct view key, con
         collections_is_linearizable(shard, key) ? acceptor_of(shard, ring_partition_of_key(shard->ring, key)) : NULL;
     struct wall_time time = shard_wall(shard);
     if (acceptor != NULL) {
-        const struct wall_time from = expiry_time_rewound_from(&acceptor->list, object_greatest_time(object));
-        const struct wall_time passed = from.ms != 0 ? from : acceptor->list.time;
+        const struct wall_time from = expiry_time_rewound_from(&acceptor->log.head, object_greatest_time(object));
+        const struct wall_time passed = from.ms != 0 ? from : acceptor->log.head.time;
         time = passed.ms > time.ms ? passed : time;
     }
     return object_shown(object, time, &shard->scratch);

@@ -2,6 +2,7 @@
 
 #include "base/numbers.h"
 #include "consensus/acceptor.h"
+#include "consensus/open_logs.h"
 #include "orset/print.h"
 #include "orset/upkeep.h"
 #include "replica/collections/collections.h"
@@ -52,7 +53,7 @@ static uint64_t ttl_hash_of(struct shard *shard, const struct object *object) {
 
 uint64_t expired_term_hash(const struct shard *shard, struct partition partition) {
     const struct acceptor *acceptor = acceptor_of(shard, partition);
-    const struct term term = acceptor != NULL ? acceptor->list.term : (struct term){0};
+    const struct term term = acceptor != NULL ? acceptor->log.head.term : (struct term){0};
     return hash64(view_of(&term.counter, sizeof(term.counter)), term.run);
 }
 
@@ -137,26 +138,10 @@ static bool has_redo_record(const struct shard *shard, struct view key) {
     return false;
 }
 
-static bool has_intent(const struct acceptor *acceptor, struct view key) {
-    struct reader intents = reader_of(acceptor->list.intents);
-    for (struct intent_body body; reader_left(&intents) > 0;) {
-        if (!intent_body_decode(read_sized(&intents), &body)) {
-            return true;
-        }
-        struct reader writes = reader_of(body.writes);
-        for (struct intent_write write; intent_write_read(&writes, &write);) {
-            if (view_equal(write.key, key)) {
-                return true;
-            }
-        }
-    }
-    return false;
-}
-
 bool expired_copy_awaits_leader(const struct shard *shard, const struct expired_key *expired) {
     const struct acceptor *acceptor = acceptor_of(shard, expired->partition);
     return keyspace_is_linearizable(keyspace_of(shard, expired)) &&
-           (acceptor == NULL || acceptor->list.time.ms < expired->until.ms);
+           (acceptor == NULL || acceptor->log.head.time.ms < expired->until.ms);
 }
 
 static enum expired_vote vote_as_acceptor(const struct shard *shard, const struct expired_key *expired,
@@ -166,7 +151,7 @@ static enum expired_vote vote_as_acceptor(const struct shard *shard, const struc
         !acceptor_is_in_sync(shard, expired->partition) || expired_term_hash(shard, expired->partition) != term_hash) {
         return EXPIRED_BY_CLOCK;
     }
-    return has_intent(acceptor_of(shard, expired->partition), expired->key) ? EXPIRED_OBJECTS : EXPIRED_VOUCHES;
+    return open_log_writes_key(shard, expired->partition, expired->key) ? EXPIRED_OBJECTS : EXPIRED_VOUCHES;
 }
 
 /* A new replica may still have a write in a hint, which loading the key does not find. */

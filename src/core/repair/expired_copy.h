@@ -28,13 +28,13 @@ enum expired_vote {
     EXPIRED_VOUCHES,
 };
 
-/* Names the term of the partition's intent list at this replica. */
+/* Names the term of the partition's log at this replica. */
 uint64_t expired_term_hash(const struct shard *shard, struct partition partition);
 struct expired_key expired_copy_describe(struct shard *shard, struct partition partition, struct view key,
                                          const struct object *object);
 struct expired_history expired_copy_history(struct shard *shard, const struct expired_key *expired,
                                             const struct object *object);
-/* Whether the key is linearizable, and the time of this replica's intent list has not passed its expiry. */
+/* Whether the key is linearizable, and the time of this replica's log has not passed its expiry. */
 bool expired_copy_awaits_leader(const struct shard *shard, const struct expired_key *expired);
 /* Returns EXPIRED_NO_VOTE if storage must first read the key. A copy with another TTL that has ended too sets
  * `ret_ttl_stamp`, and counts as an objection if that is later than the asker's. */

@@ -18,7 +18,7 @@
 enum {
     BATCHES_MAX = 32,
     VOTE_TIMEOUT_MS = 2000,
-    LEADER_WAIT_MS = 100, /* for the leader to raise the time of its intent list */
+    LEADER_WAIT_MS = 100, /* for the leader to raise the time of its log */
     START_MS = 10000,     /* a purge is cheaper, so a short obstacle is waited out */
     PROVEN_COPIES = 2,    /* a greater W does not count, because raising W from 2 is no incident */
     RETRY_MS_MAX = 60 * 60 * 1000,

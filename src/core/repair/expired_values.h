@@ -23,7 +23,7 @@
  *   last, so a hint cannot slip between the two states.
  * - A renewal that is still running will not be acknowledged (shared/renewals.h).
  *
- * For a linearizable key, a majority of its replicas must vouch, with intent lists of one term whose time has passed
+ * For a linearizable key, a majority of its replicas must vouch, with logs of one term whose time has passed
  * the expiry. No later leader can then find the key alive (consensus/expiry_time.h).
  *
  * Invariant: freeing loses no acknowledged renewal. It merges like a write, so a lost EXPIRED_FREE or a crash only

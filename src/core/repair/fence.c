@@ -1,6 +1,6 @@
 #include "repair/fence.h"
 
-#include "consensus/acceptor.h"
+#include "consensus/log_store.h"
 #include "links/lane.h"
 #include "members/flush.h"
 #include "members/keyspaces.h"
@@ -76,12 +76,12 @@ void fence_want(struct shard *shard, uint64_t number, struct hybrid_time time) {
 
 /* ---- draining ---- */
 
-/* A shard takes redo records and intents from before an epoch that it has drained, because their writes could not
+/* A shard takes redo records and log entries from before an epoch that it has drained, because their writes could not
  * finish otherwise. It takes back its report for as long as it keeps one. */
 static uint64_t oldest_redo_label(const struct shard *shard) {
     const uint64_t of_records = redo_log_oldest_label(shard);
-    const uint64_t of_intents = acceptors_oldest_epoch(shard);
-    return of_records < of_intents ? of_records : of_intents;
+    const uint64_t of_logs = log_store_oldest_epoch(shard);
+    return of_records < of_logs ? of_records : of_logs;
 }
 
 static void drain(struct shard *shard, uint64_t oldest) {

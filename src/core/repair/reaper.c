@@ -264,7 +264,7 @@ static bool awaits_leaders_time(const struct shard *shard, const struct message_
     }
     const struct acceptor *acceptor = acceptor_of(shard, message->partition);
     const uint64_t expiry_ms = message->aim == PROOF_REAPS ? due_last_expiry(object).ms : key->what.low - 1;
-    return acceptor == NULL || acceptor->list.time.ms < expiry_ms;
+    return acceptor == NULL || acceptor->log.head.time.ms < expiry_ms;
 }
 
 static void on_prove(struct shard *shard, const struct source *source, const struct message_proof *message) {

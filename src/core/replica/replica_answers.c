@@ -29,6 +29,10 @@ static void answer_put(struct shard *shard, const struct source *source, uint64_
     if (request == 0) {
         return; /* a repair: nobody waits for it */
     }
+    if (source->is_from_log) {
+        shard->up.merged(shard, request, status == ANSWER_STORED);
+        return;
+    }
     if (source->lane == NULL || source->is_shipment) {
         shard->up.absorbed(shard, request, status);
         return;
@@ -155,7 +159,11 @@ static uint64_t mark_of(const struct message_put *put) {
     return (put->flags & PUT_HINT) != 0 ? put->fence : LABEL_FIRST;
 }
 
-static enum durability put_durability(const struct shard *shard, const struct message_put *put) {
+static enum durability put_durability(const struct shard *shard, const struct source *source,
+                                      const struct message_put *put) {
+    if (source->is_from_log) {
+        return DURABILITY_NONE;
+    }
     bool must_last = (put->flags & PUT_HANDOFF) != 0 && !MUTANT(HANDOFF_UNSYNCED);
     return must_last ? DURABILITY_SYNC : replica_durability(shard, put->key);
 }
@@ -237,10 +245,10 @@ static bool rejects_proposal(struct shard *shard, const struct source *source, c
 static bool answers_before_fsync(const struct shard *shard, const struct source *source,
                                  const struct message_put *put) {
     return (put->flags & PUT_CHANGE) != 0 && source->lane != NULL && !source->is_shipment &&
-           put_durability(shard, put) == DURABILITY_SYNC;
+           put_durability(shard, source, put) == DURABILITY_SYNC;
 }
 
-/* A committed intent holds up the epochs until a majority has stored it, as a hint does until its replica has. An
+/* A committed entry holds up the epochs until a majority has stored it, as a hint does until its replica has. An
  * exhausted disk keeps its last reserve if the other replicas are enough. If they are not, the leader admits only the
  * deletions in tables, which can add a few rows. A leader in another region knows nothing of this disk. */
 static bool may_grow(struct shard *shard, const struct message_put *put, const struct keyspace *keyspace,
@@ -305,9 +313,10 @@ static void put_store(struct shard *shard, const struct source *source, const st
     }
     if (changes) {
         replica_trace_stored(shard, put->key, &merged, (put->flags & PUT_REPAIR) != 0);
-        status = replica_store(shard, put->partition, put->key, copy, &merged, put_durability(shard, put), waiting);
+        status =
+            replica_store(shard, put->partition, put->key, copy, &merged, put_durability(shard, source, put), waiting);
     } else {
-        status = storage->barrier(storage->self, put_durability(shard, put), (uint64_t)(uintptr_t)waiting);
+        status = storage->barrier(storage->self, put_durability(shard, source, put), (uint64_t)(uintptr_t)waiting);
     }
     if (waiting != NULL && (status != STORAGE_PENDING || MUTANT(ACK_BEFORE_DURABLE))) {
         answer_written(shard, waiting, status != STORAGE_ERROR);

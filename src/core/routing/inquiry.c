@@ -2,26 +2,24 @@
 
 #include "base/mutant.h"
 #include "coordinator/region_choice.h"
+#include "coordinator/repeats.h"
 #include "coordinator/rerouting.h"
 #include "links/lane.h"
-#include "links/notifications.h"
 #include "links/progress.h"
 #include "members/flush.h"
 #include "regions/shipping.h"
-#include "routing/relay.h"
 #include "routing/router.h"
 #include "shared/shard_state.h"
-#include "wire/two_phase_message.h"
 
 enum { RETRY_MS = 20, DEADLINES_MAX = 4, ROUND_TRIPS_MAX = 8 };
 
 /* A token has the inquiry's id, and the index of a respondent. */
 enum { TOKEN_INDEX_BITS = 8 };
 
-enum inquiry_state { ENDING_TERM, ASKING, FINISHING, FINISHED, FAILED };
+enum inquiry_state { ASKING, FINISHING, FINISHED, FAILED };
 enum response { NOT_ASKED, ASKED, HAS_NONE, HAS_RECEIPT, CANNOT_TELL };
 
-/* A witness, or a replica of a linearizable key. */
+/* A witness. */
 struct respondent {
     uint64_t process;
     enum response response;
@@ -33,13 +31,12 @@ struct inquiry {
     struct alarm alarm;
     struct inquiry_job job;
     enum inquiry_state state;
-    bool awaits_leader;
     struct instant until;
     struct instant first_try; /* the time limit of a found write's merge counts from here */
     struct wall_time renewal_deadline;
     uint8_t regions; /* as in `struct result` */
     uint32_t count;
-    struct respondent respondents[LIMIT_REPLICAS];
+    struct respondent respondents[WITNESSES_MAX];
 };
 
 struct inquiries {
@@ -63,15 +60,6 @@ void inquiries_figures(const struct shard *shard, const struct figure_list *list
     figure_count(list, VIEW("gramme_inquiries_found"), shard->inquiries->verdicts[INQUIRY_FOUND]);
     figure_count(list, VIEW("gramme_inquiries_void"), shard->inquiries->verdicts[INQUIRY_VOID]);
     figure_count(list, VIEW("gramme_inquiries_unsettled"), shard->inquiries->verdicts[INQUIRY_UNSETTLED]);
-}
-
-static bool is_linearizable(const struct inquiry *inquiry) {
-    return inquiry->job.attempt->attempt.term != 0;
-}
-
-/* How many respondents must have no receipt for the attempt to be void. */
-static uint32_t quorum_of(const struct inquiry *inquiry) {
-    return is_linearizable(inquiry) ? inquiry->count / 2 + 1 : inquiry->count;
 }
 
 static uint32_t count_with(const struct inquiry *inquiry, enum response response) {
@@ -114,18 +102,8 @@ static bool find_body(struct shard *shard, const struct inquiry *inquiry, struct
     return false;
 }
 
-/* The coordinator may have published the events and messages too, but losing them would be worse. */
 static void end_found(struct shard *shard, struct inquiry *inquiry, struct receipt_body *body) {
-    if (body->events.size > 0) {
-        notifications_publish(shard, body->events);
-    }
-    if (body->messages.size > 0) {
-        const struct operation publish = {.kind = OPERATION_PUBLISH,
-                                          .publish.mode = PUBLISH_SEQUENCED,
-                                          .deadline_ms = shard->options.deadline_ms,
-                                          .value = body->messages};
-        router_route(shard, &publish, &(struct origin){.kind = ORIGIN_NOBODY});
-    }
+    repeats_publish(shard, body);
     body->result.regions = inquiry->regions;
     end(shard, inquiry, INQUIRY_FOUND, &body->result);
 }
@@ -142,18 +120,6 @@ static struct origin origin_for(const struct inquiry *inquiry, const struct requ
 
 static void advance_soon(struct shard *shard, struct inquiry *inquiry) {
     timers_schedule(&shard->timers, &inquiry->alarm.timer, instant_after_ns(shard_now(shard), 1));
-}
-
-static void on_term_ended(struct shard *shard, uint64_t token, const struct result *result) {
-    struct inquiry *inquiry = find(shard, token);
-    if (inquiry == NULL) {
-        return;
-    }
-    inquiry->awaits_leader = false;
-    if (result->outcome == OUTCOME_DONE) {
-        inquiry->state = ASKING;
-        advance_soon(shard, inquiry);
-    }
 }
 
 static void on_response(struct shard *shard, uint64_t token, const struct result *result) {
@@ -189,23 +155,6 @@ static void on_finished(struct shard *shard, uint64_t token, const struct result
 }
 
 /* ---- questions ---- */
-
-static void ask_leader(struct shard *shard, struct inquiry *inquiry) {
-    static const struct requester requester = {.answer = on_term_ended};
-    const struct open_attempt *open = inquiry->job.attempt;
-    const struct origin origin = origin_for(inquiry, &requester, 0);
-    struct buffer step = {0};
-    two_phase_message_begin(
-        &step, &(struct two_phase_message){.step = TWO_PHASE_END_TERM, .transaction.lock = open->attempt.term});
-    const struct operation operation = {.kind = OPERATION_ASK_LEADER,
-                                        .flags = OPERATION_LINEARIZABLE,
-                                        .deadline_ms = shard->options.deadline_ms,
-                                        .value = buffer_view(&step),
-                                        .ask_leader.partition = open->partition.value};
-    inquiry->awaits_leader = true;
-    relay_to_replica(shard, &operation, &origin, open->partition, inquiry->job.ring);
-    buffer_release(&step);
-}
 
 static void ask_respondent(struct shard *shard, struct inquiry *inquiry, uint32_t index) {
     static const struct requester requester = {.answer = on_response};
@@ -263,15 +212,6 @@ static void finish(struct shard *shard, struct inquiry *inquiry) {
 
 /* ---- the states ---- */
 
-/* A flush can remove an intent before its receipts are sent, or split a record that is replayed. After a move, other
- * replicas may have the receipts. */
-static bool is_disturbed(const struct shard *shard, const struct inquiry *inquiry) {
-    const struct open_attempt *open = inquiry->job.attempt;
-    const struct ring *latest = region_ring(shard, ring_home(inquiry->job.ring));
-    return flush_was_under_way(shard, open->flush_words) ||
-           (is_linearizable(inquiry) && ring_placement_mark(latest, open->partition) != open->placement_mark);
-}
-
 static bool may_yet_settle(const struct shard *shard, const struct inquiry *inquiry) {
     const bool is_patient = shard_now(shard).ns < inquiry->job.waits_until.ns;
     uint32_t available = 0;
@@ -283,13 +223,10 @@ static bool may_yet_settle(const struct shard *shard, const struct inquiry *inqu
         available += may_answer || at->response == HAS_NONE || at->response == HAS_RECEIPT ? 1 : 0;
         expects_answer |= may_answer;
     }
-    return expects_answer && available >= quorum_of(inquiry) && shard_now(shard).ns < inquiry->until.ns;
+    return expects_answer && available == inquiry->count && shard_now(shard).ns < inquiry->until.ns;
 }
 
 static void ask_all(struct shard *shard, struct inquiry *inquiry) {
-    if (inquiry->state == ENDING_TERM && !inquiry->awaits_leader) {
-        ask_leader(shard, inquiry);
-    }
     for (uint32_t i = 0; i < inquiry->count && inquiry->state == ASKING; i++) {
         if (inquiry->respondents[i].response == NOT_ASKED) {
             ask_respondent(shard, inquiry, i);
@@ -297,22 +234,22 @@ static void ask_all(struct shard *shard, struct inquiry *inquiry) {
     }
 }
 
-/* A found write also waits for all witnesses, because one without a fence could still accept its second round. */
+/* A found write also waits for all witnesses, because one without a fence could still accept its second round. A
+ * flush can split a record that is replayed. */
 static void advance(struct shard *shard, struct alarm *alarm) {
     struct inquiry *inquiry = CONTAINER_OF(alarm, struct inquiry, alarm);
     const uint32_t without = count_with(inquiry, HAS_NONE);
     const uint32_t with = count_with(inquiry, HAS_RECEIPT);
-    const bool is_linear = is_linearizable(inquiry);
     struct receipt_body body;
     timers_schedule(&shard->timers, &alarm->timer, instant_after_ms(shard_now(shard), RETRY_MS));
-    if ((is_linear || inquiry->state == FINISHED) && find_body(shard, inquiry, &body)) {
+    if (inquiry->state == FINISHED && find_body(shard, inquiry, &body)) {
         end_found(shard, inquiry, &body);
-    } else if (with == 0 && without >= quorum_of(inquiry)) {
-        end(shard, inquiry, is_linear && is_disturbed(shard, inquiry) ? INQUIRY_UNSETTLED : INQUIRY_VOID, NULL);
+    } else if (without == inquiry->count) {
+        end(shard, inquiry, INQUIRY_VOID, NULL);
     } else if (inquiry->state == FINISHING) {
         timers_cancel(&shard->timers, &alarm->timer);
-    } else if (!is_linear && inquiry->state == ASKING && with + without == inquiry->count &&
-               !is_disturbed(shard, inquiry)) {
+    } else if (inquiry->state == ASKING && with + without == inquiry->count &&
+               !flush_was_under_way(shard, inquiry->job.attempt->flush_words)) {
         finish(shard, inquiry);
     } else if (may_yet_settle(shard, inquiry)) {
         ask_all(shard, inquiry);
@@ -321,20 +258,8 @@ static void advance(struct shard *shard, struct alarm *alarm) {
     }
 }
 
-/* A process that this shard has met after the attempt began may have replaced one that had the receipt. */
-static void add_replicas(const struct shard *shard, struct inquiry *inquiry) {
-    const struct open_attempt *open = inquiry->job.attempt;
-    const struct member_index *replicas = ring_preference(inquiry->job.ring, open->partition);
-    inquiry->count = ring_replica_count(inquiry->job.ring);
-    for (uint32_t i = 0; i < inquiry->count; i++) {
-        const bool is_older = member_index_equal(replicas[i], shard->self) ||
-                              shard->peers[replicas[i].value].process_since.ns < open->began.ns;
-        inquiry->respondents[i].process = is_older ? process_of_member(shard, replicas[i]) : 0;
-    }
-}
-
-/* An inquiry outlasts the seconds until a slow leader is impaired, but keeps the limit of a request. That limit also
- * covers the try before it, which took a deadline and a round trip, and the merge of a found write after it. */
+/* An inquiry outlasts the seconds until a slow coordinator is impaired, but keeps the limit of a request. That limit
+ * also covers the try before it, which took a deadline and a round trip, and the merge of a found write after it. */
 static struct instant end_of_inquiry(const struct shard *shard, const struct inquiry_job *job) {
     const uint64_t deadline_ms = shard->options.deadline_ms;
     const uint64_t wanted_ms = DEADLINES_MAX * deadline_ms + (uint64_t)ROUND_TRIPS_MAX * job->distance_ms;
@@ -364,10 +289,6 @@ struct inquiry *inquiry_begin(struct shard *shard, const struct inquiry_job *job
     inquiry->until = end_of_inquiry(shard, job);
     inquiry->first_try = start_of_limit(shard, job);
     inquiry->regions = (uint8_t)(shipping_is_on(shard) ? 1U << region_serving(job->ring).value : 0U);
-    inquiry->state = is_linearizable(inquiry) ? ENDING_TERM : ASKING;
-    if (is_linearizable(inquiry)) {
-        add_replicas(shard, inquiry);
-    }
     for (uint32_t i = 0; i < WITNESSES_MAX && attempt->witnesses[i] != 0; i++) {
         inquiry->respondents[inquiry->count++].process = attempt->witnesses[i];
     }

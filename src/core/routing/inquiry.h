@@ -1,10 +1,7 @@
 /* Finds out what became of an attempt whose result is missing (docs/internals/failover.md).
  *
- *     linearizable:  ENDING_TERM --> ASKING the replicas --+--> one has a receipt: FOUND
- *                                                          +--> a majority has none: VOID
- *
- *     eventual:      ASKING all witnesses --+--> one has a receipt --> FINISHING --W nodes have it--> FOUND
- *                                           +--> all have none: VOID
+ *     ASKING all witnesses --+--> one has a receipt --> FINISHING --W nodes have it--> FOUND
+ *                            +--> all have none: VOID
  *
  * An inquiry that runs out of time, or needs a node that has forgotten, ends as UNSETTLED. */
 #ifndef GRAMME_CORE_ROUTING_INQUIRY_H

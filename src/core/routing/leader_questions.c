@@ -3,13 +3,26 @@
 #include "routing/router.h"
 #include "shared/shard_state.h"
 
-void leader_question_send(struct shard *shard, struct partition partition, enum two_phase_step step,
-                          struct transaction_id transaction, uint32_t deadline_ms, const struct origin *origin) {
+static void send(struct shard *shard, struct operation operation, const struct leader_question *question,
+                 const struct origin *origin) {
     buffer_clear(&shard->encoded);
-    two_phase_message_begin(&shard->encoded, &(struct two_phase_message){.step = step, .transaction = transaction});
-    const struct operation operation = {.kind = OPERATION_ASK_LEADER,
-                                        .deadline_ms = deadline_ms,
-                                        .value = arena_copy(&shard->scratch, buffer_view(&shard->encoded)),
-                                        .ask_leader.partition = partition.value};
+    leader_question_write(&shard->encoded, question);
+    operation.kind = OPERATION_ASK_LEADER;
+    operation.value = arena_copy(&shard->scratch, buffer_view(&shard->encoded));
     router_route(shard, &operation, origin);
+}
+
+void leader_question_send(struct shard *shard, struct partition partition, struct leader_question question,
+                          uint32_t deadline_ms, const struct origin *origin) {
+    send(shard, (struct operation){.deadline_ms = deadline_ms, .ask_leader.partition = partition.value}, &question,
+         origin);
+}
+
+void leader_question_send_for_key(struct shard *shard, struct view key, struct leader_question question,
+                                  uint32_t deadline_ms, const struct origin *origin) {
+    const struct operation operation = {
+        .deadline_ms = deadline_ms,
+        .key = key,
+        .ask_leader = {.partition = ring_partition_of_key(shard->ring, key).value, .is_of_key = true}};
+    send(shard, operation, &question, origin);
 }

@@ -1,12 +1,16 @@
-/* Sends an OPERATION_ASK_LEADER to whichever replica leads a partition in this node's region. */
+/* Sends an OPERATION_ASK_LEADER to whichever replica leads a partition. The origin is answered once, perhaps before the
+ * function returns. */
 #ifndef GRAMME_CORE_ROUTING_LEADER_QUESTIONS_H
 #define GRAMME_CORE_ROUTING_LEADER_QUESTIONS_H
 
 #include "shared/origin.h"
-#include "wire/two_phase_message.h"
+#include "wire/commit_message.h"
 
-/* The origin is answered once, perhaps before this returns. */
-void leader_question_send(struct shard *shard, struct partition partition, enum two_phase_step step,
-                          struct transaction_id transaction, uint32_t deadline_ms, const struct origin *origin);
+/* Asks in this node's region. */
+void leader_question_send(struct shard *shard, struct partition partition, struct leader_question question,
+                          uint32_t deadline_ms, const struct origin *origin);
+/* Asks the leader of a linearizable key, in whichever region that is. */
+void leader_question_send_for_key(struct shard *shard, struct view key, struct leader_question question,
+                                  uint32_t deadline_ms, const struct origin *origin);
 
 #endif

@@ -5,9 +5,11 @@
 #include "coordinator/large_writes.h"
 #include "coordinator/region_choice.h"
 #include "coordinator/rerouting.h"
+#include "routing/confirming.h"
 #include "routing/relay_attempts.h"
 #include "routing/relay_leases.h"
 #include "routing/relay_state.h"
+#include "routing/resending.h"
 #include "routing/router.h"
 #include "handover/router_choice.h"
 #include "coordinator/write_scope.h"
@@ -19,7 +21,6 @@
 #include "shared/kept_operation.h"
 #include "wire/abandoned_message.h"
 #include "wire/group_message.h"
-#include "wire/two_phase_message.h"
 #include "coordinator/attached_copy.h"
 
 enum { RELAY_TRIES = 3, LEADER_SEARCH_MS = 20, RELAY_GRACE_MS = 50, MARGIN_DIVISOR = 32 };
@@ -127,7 +128,7 @@ uint64_t relay_left_ms(const struct shard *shard, const struct relay *relay) {
 /* A coordinator's deadline leaves out the margin that its answer needs, unless no more than that is left. Without a
  * margin, a refusal at the deadline would arrive just too late, and the client would be left in doubt. A transaction
  * repeats its own requests, and takes the leases of its locks from their deadlines, so those need none. */
-static uint32_t coordinator_deadline_ms(const struct shard *shard, const struct relay *relay) {
+uint32_t relay_coordinator_deadline_ms(const struct shard *shard, const struct relay *relay) {
     const uint64_t left_ms = relay_left_ms(shard, relay);
     const bool is_of_transaction = relay->operation.kind == OPERATION_LOCK || relay->operation.kind == OPERATION_SETTLE;
     const uint64_t margin_ms =
@@ -155,7 +156,7 @@ static void relay_arm(struct shard *shard, struct relay *relay) {
 /* False when the target is out of reach after all. */
 static bool relay_send(struct shard *shard, struct relay *relay) {
     struct operation operation = relay->operation;
-    operation.deadline_ms = coordinator_deadline_ms(shard, relay);
+    operation.deadline_ms = relay_coordinator_deadline_ms(shard, relay);
     if (large_reads_may_postpone(shard, &operation, &relay->origin) ||
         large_writes_may_postpone(shard, &operation, &relay->origin)) {
         operation.may_postpone = true;
@@ -181,6 +182,7 @@ static bool relay_send(struct shard *shard, struct relay *relay) {
     } else if (!relay->by_mail) {
         attached_copy_add(shard, relay->partition, &message);
         relay_open_attempt(shard, relay, &message.operation);
+        message.sender_confirms = confirming_is_offered(shard, relay);
     }
     message_encode_operation(output, &message);
     relay->tries++;
@@ -222,7 +224,7 @@ void relay_try_here(struct shard *shard, struct relay *relay) {
     }
     struct origin origin = relay->origin;
     struct operation operation = relay->operation;
-    operation.deadline_ms = coordinator_deadline_ms(shard, relay);
+    operation.deadline_ms = relay_coordinator_deadline_ms(shard, relay);
     if (relay->tries > 0 && operation.first_try.ns == 0) {
         operation.first_try = relay->began; /* the earlier tries count towards the limit (coordinator/rerouting.h) */
     }
@@ -264,19 +266,26 @@ bool relay_takes_later_ring(struct shard *shard, struct relay *relay) {
     return true;
 }
 
-/* With a majority there will be a leader in a moment, although no replica has taken the operation. */
-static bool relay_expects_leader(const struct shard *shard, const struct relay *relay) {
+bool relay_reaches_majority(const struct shard *shard, const struct relay *relay) {
     const struct member_index *replicas = ring_preference(relay->ring, relay->partition);
     const uint32_t count = ring_replica_count(relay->ring);
     uint32_t reachable = 0;
-    if (!operation_is_linearizable(&relay->operation) || relay->met_full_disk ||
-        (relay->is_uncertain && operation_is_write(&relay->operation))) {
-        return false;
-    }
     for (uint32_t place = 0; place < count; place++) {
         reachable += peer_is_reachable(shard, replicas[place], relay->partition) ? 1 : 0;
     }
-    return 2 * reachable > count && relay_left_ms(shard, relay) > relay->distance_ms + 2 * LEADER_SEARCH_MS;
+    return 2 * reachable > count;
+}
+
+/* With a majority there will be a leader in a moment, although no replica has taken the operation. */
+static bool relay_expects_leader(const struct shard *shard, const struct relay *relay) {
+    return operation_is_linearizable(&relay->operation) && !relay->met_full_disk &&
+           !(relay->is_uncertain && operation_is_write(&relay->operation)) && relay_reaches_majority(shard, relay) &&
+           relay_left_ms(shard, relay) > relay->distance_ms + 2 * LEADER_SEARCH_MS;
+}
+
+void relay_rest(struct shard *shard, struct relay *relay, uint32_t ms) {
+    relay->is_resting = true;
+    timers_schedule(&shard->timers, &relay->alarm.timer, instant_after_ms(shard_now(shard), ms));
 }
 
 void relay_start_over(struct shard *shard, struct relay *relay, uint64_t excluded) {
@@ -311,6 +320,10 @@ void relay_try(struct shard *shard, struct relay *relay) {
             relay_try_here(shard, relay);
             return;
         }
+        if (relay_is_resending(relay) && member_index_equal(relay->target, shard->self)) {
+            resending_try_here(shard, relay);
+            return;
+        }
         if (relay_send(shard, relay)) {
             relay->open |= UINT64_C(1) << place;
             shard->peers[relay->target.value].relays_open++;
@@ -320,9 +333,10 @@ void relay_try(struct shard *shard, struct relay *relay) {
     }
     if (relay->open != 0 && relay_left_ms(shard, relay) > 0) {
         timers_schedule(&shard->timers, &relay->alarm.timer, relay->deadline);
+    } else if (relay_is_resending(relay)) {
+        resending_wait(shard, relay, LEADER_SEARCH_MS);
     } else if (relay->open == 0 && relay_expects_leader(shard, relay)) {
-        relay->is_resting = true;
-        timers_schedule(&shard->timers, &relay->alarm.timer, instant_after_ms(shard_now(shard), LEADER_SEARCH_MS));
+        relay_rest(shard, relay, LEADER_SEARCH_MS);
     } else if (relay_left_ms(shard, relay) > 0 && !may_be_done_twice(relay) &&
                relay_may_end_as_fallback(shard, relay)) {
         relay_try_here(shard, relay);
@@ -555,6 +569,9 @@ void router_on_result(struct shard *shard, const struct source *source, struct v
     }
     bool is_single = relay->by_mail || relay_inspects(relay, source->lane->peer->member);
     uint64_t try = is_single ? 0 : relay_open_try(relay, source->lane->peer->member);
+    if (try != 0 && !confirming_accepts(shard, relay, peer, &message.result)) {
+        return;
+    }
     if (try != 0 && takes_back_transaction(shard, relay, &message.result)) {
         return;
     }
@@ -586,8 +603,7 @@ void router_on_abandoned(struct shard *shard, const struct source *source, struc
  * does next, a DEL behind a SET. A write that follows a redo record has its version, so it may arrive at any time. */
 static bool may_be_done_yet(const struct shard *shard, const struct relay *relay, struct member_index member) {
     struct operation operation = relay->operation;
-    bool is_hold = operation.kind == OPERATION_LOCK ||
-                   (operation.kind == OPERATION_COMMIT_STEP && operation.value.data[0] != TWO_PHASE_COMMIT);
+    bool is_hold = operation.kind == OPERATION_LOCK || operation.kind == OPERATION_COMMIT_STEP;
     bool is_decided =
         operation.kind == OPERATION_MERGE ||
         (operation.kind == OPERATION_SETTLE && (operation.settle.is_decided || operation.settle.has_spare_record));
@@ -626,7 +642,8 @@ static bool relay_is_being_done(const struct shard *shard, const struct relay *r
     return relay->by_mail && shard_now(shard).ns < instant_after_ms(relay->deadline, most_ms).ns;
 }
 
-/* An inquiry would end a busy leader's term. The relay waits a deadline longer than the coordinator does. */
+/* An inquiry or another copy would only add to the load. The relay waits a deadline longer than the coordinator does.
+ */
 static bool outlasts_deadline(struct shard *shard, struct relay *relay) {
     const uint64_t deadline_ms = shard->options.deadline_ms;
     struct operation *operation = &relay->operation;

@@ -6,6 +6,7 @@
 #include "links/progress.h"
 #include "routing/inquiry.h"
 #include "routing/relay_state.h"
+#include "routing/resending.h"
 #include "routing/router.h"
 #include "shared/shard_state.h"
 
@@ -22,8 +23,8 @@ void relay_close_attempt(struct shard *shard, struct relay *relay) {
 }
 
 void relay_open_attempt(struct shard *shard, struct relay *relay, struct operation *sent) {
-    ENSURE(relay->attempt == NULL);
-    if (!relay->is_without_attempts && relay->origin.kind != ORIGIN_NOBODY) {
+    ENSURE(relay->attempt == NULL || relay_is_resending(relay));
+    if (relay->attempt == NULL && !relay->is_without_attempts && relay->origin.kind != ORIGIN_NOBODY) {
         relay->attempt = attempt_open(shard, sent, relay->ring, relay->partition, relay->target);
     }
     if (relay->attempt != NULL) {
@@ -31,15 +32,13 @@ void relay_open_attempt(struct shard *shard, struct relay *relay, struct operati
     }
 }
 
-/* The attempt will never be stored. A transaction restarts by itself, because its locks have ended with their term.
- * A replica that has let the deadline pass is not asked again. */
+/* The attempt will never be stored. A replica that has let the deadline pass is not asked again. */
 static void relay_retry_void(struct shard *shard, struct relay *relay) {
     const uint64_t allowance_ms = progress_pace_ms(relay->bytes.size) + relay->distance_ms;
     const uint64_t excluded = relay_left_ms(shard, relay) == 0 ? relay->open : 0;
     relay_close_attempt(shard, relay);
     relay_close(shard, relay, UINT64_MAX);
-    if (relay->operation.kind == OPERATION_COMMIT_STEP ||
-        !rerouting_renew(shard, &relay->operation, relay->began,
+    if (!rerouting_renew(shard, &relay->operation, relay->began,
                          rerouting_excess_distance_ms(shard, relay->distance_ms),
                          progress_pace_ms(relay->bytes.size))) {
         relay_give_up(shard, relay);
@@ -68,6 +67,10 @@ static void on_inquiry_ended(struct shard *shard, void *owner, enum inquiry_verd
 }
 
 void relay_inquire(struct shard *shard, struct relay *relay) {
+    if (attempt_is_logged(&relay->attempt->attempt)) {
+        resending_begin(shard, relay);
+        return;
+    }
     timers_cancel(&shard->timers, &relay->alarm.timer);
     if (relay->inquiry == NULL) {
         relay->inquiry = inquiry_begin(shard, &(struct inquiry_job){.attempt = relay->attempt,
@@ -81,18 +84,16 @@ void relay_inquire(struct shard *shard, struct relay *relay) {
     }
 }
 
-/* A linearizable transaction that does not write the partition of its attempt can run here without one. */
+/* A transaction that does not lock the partition of its logged attempt can run here without one. */
 static void relay_take_refusal_of_attempt(struct shard *shard, struct relay *relay, const struct result *result) {
-    const bool names_term = relay->attempt->attempt.term != 0;
+    const bool is_logged = attempt_is_logged(&relay->attempt->attempt);
     relay_close_attempt(shard, relay);
-    if (result->term != 0) {
-        attempts_learn_term(shard, relay->ring, relay->partition, result->term);
-    }
-    if (result->reason == REASON_NO_RECEIPT && names_term && relay->operation.kind == OPERATION_PROGRAM) {
+    attempts_pass_horizon(shard, result->horizon);
+    if (result->reason == REASON_NO_RECEIPT && is_logged && relay->operation.kind == OPERATION_PROGRAM) {
         relay_run_transaction_here(shard, relay);
         return;
     }
-    relay->is_without_attempts = result->reason == REASON_NO_RECEIPT || (result->term != 0 && !names_term);
+    relay->is_without_attempts = result->reason == REASON_NO_RECEIPT;
     relay_start_over(shard, relay, 0);
 }
 
@@ -101,7 +102,9 @@ bool relay_takes_attempt_result(struct shard *shard, struct relay *relay, const 
         return false;
     }
     relay_close(shard, relay, UINT64_MAX);
-    if (result->outcome == OUTCOME_INDOUBT) {
+    if (relay_is_resending(relay)) {
+        resending_take_result(shard, relay, result);
+    } else if (result->outcome == OUTCOME_INDOUBT) {
         relay_inquire(shard, relay);
     } else if (relay->inquiry != NULL &&
                (result->outcome == OUTCOME_NOREPLICAS || result->outcome == OUTCOME_NOQUORUM)) {
@@ -113,39 +116,4 @@ bool relay_takes_attempt_result(struct shard *shard, struct relay *relay, const 
         return false;
     }
     return true;
-}
-
-void relay_take_over_attempt(struct shard *shard, const struct operation *operation, const struct origin *origin,
-                             struct open_attempt *attempt) {
-    struct relay *relay = relay_new(shard, operation, origin, attempt->partition);
-    relay->attempt = attempt;
-    relay->began = attempt->began;
-    relay->deadline = instant_after_ms(attempt->began, operation->deadline_ms);
-    relay_inquire(shard, relay);
-}
-
-static void on_own_result(struct shard *shard, uint64_t id, const struct result *result) {
-    struct relay *relay = relay_find(shard, id);
-    if (relay != NULL && !relay_takes_attempt_result(shard, relay, result)) {
-        relay_finish(shard, relay, result);
-    }
-}
-
-void relay_commit_here(struct shard *shard, const struct operation *operation, const struct origin *origin,
-                       struct partition partition) {
-    static const struct requester requester = {.answer = on_own_result};
-    struct open_attempt *attempt = attempt_open(shard, operation, shard->ring, partition, shard->self);
-    if (attempt == NULL) {
-        shard->up.serve(shard, operation, origin);
-        return;
-    }
-    const struct operation outline = {
-        .kind = operation->kind, .key = operation->key, .deadline_ms = operation->deadline_ms};
-    struct relay *relay = relay_new(shard, &outline, origin, partition);
-    const struct origin of_relay = origin_of(&requester, relay->id);
-    struct operation step = *operation;
-    relay->attempt = attempt;
-    relay->target = shard->self;
-    step.attempt = attempt->attempt;
-    shard->up.serve(shard, &step, &of_relay);
 }

@@ -1,19 +1,12 @@
 /* Retries a write that must take effect only once. Each of its tries is an attempt (failover/attempts.h). If the result
- * is missing, an inquiry either finds the reply or proves that another attempt is safe (inquiry.h). */
+ * is missing, an inquiry either finds the reply or proves that another attempt is safe (inquiry.h). A logged attempt is
+ * sent again instead (resending.h). */
 #ifndef GRAMME_CORE_ROUTING_RELAY_ATTEMPTS_H
 #define GRAMME_CORE_ROUTING_RELAY_ATTEMPTS_H
 
 #include "shared/origin.h"
 
 struct relay;
-struct open_attempt;
-
-/* Inquires about a write that is in doubt at this leader. The relay closes the attempt. */
-void relay_take_over_attempt(struct shard *shard, const struct operation *operation, const struct origin *origin,
-                             struct open_attempt *attempt);
-/* Serves an OPERATION_COMMIT_STEP of a transaction of this node, and inquires if it ends in doubt. */
-void relay_commit_here(struct shard *shard, const struct operation *operation, const struct origin *origin,
-                       struct partition partition);
 
 /* Makes `sent` an attempt at the relay's target, if the operation needs one and can have one. */
 void relay_open_attempt(struct shard *shard, struct relay *relay, struct operation *sent);

@@ -6,6 +6,7 @@
 
 #include "base/list.h"
 #include "base/map.h"
+#include "failover/attempts.h"
 #include "ring/ring.h"
 #include "shared/origin.h"
 #include "shared/shard_state.h"
@@ -48,12 +49,18 @@ struct relay {
     bool is_uncertain;            /* a try was lost or has ended in doubt, so it may have been applied */
     bool met_full_disk;           /* a replica has refused the write for that reason */
     bool is_resting;              /* until it looks for the partition's leader again */
+    bool met_refusal;             /* of a repeated attempt, which more time would not change */
     bool is_without_attempts;     /* its coordinator reaches no witness */
+    bool may_not_confirm;         /* confirming.h */
     bool is_leased;               /* the write is repeatable, so its tries have leases instead of attempts */
     struct open_attempt *attempt; /* of the latest try, or NULL */
     struct inquiry *inquiry;      /* about that attempt, or NULL */
     struct relay_lease lease;
 };
+
+static inline bool relay_is_resending(const struct relay *relay) {
+    return relay->attempt != NULL && relay->attempt->attempt.is_repeated;
+}
 
 struct relay *relay_new(struct shard *shard, const struct operation *operation, const struct origin *origin,
                         struct partition partition);
@@ -61,6 +68,11 @@ struct relay *relay_find(const struct shard *shard, uint64_t id);
 uint64_t relay_left_ms(const struct shard *shard, const struct relay *relay);
 /* The bit of the member's open try, or 0. */
 uint64_t relay_open_try(const struct relay *relay, struct member_index member);
+/* What a coordinator gets of the relay's time. */
+uint32_t relay_coordinator_deadline_ms(const struct shard *shard, const struct relay *relay);
+bool relay_reaches_majority(const struct shard *shard, const struct relay *relay);
+/* Makes the relay start over after that time. */
+void relay_rest(struct shard *shard, struct relay *relay, uint32_t ms);
 /* Stops waiting for those tries. */
 void relay_close(struct shard *shard, struct relay *relay, uint64_t tries);
 /* Lets the relay ask the replicas of the latest ring. Returns false if it has that ring, or has an open try. */

@@ -7,7 +7,6 @@
 #include "routing/read_batch.h"
 #include "coordinator/region_choice.h"
 #include "routing/relay.h"
-#include "routing/relay_attempts.h"
 #include "handover/router_choice.h"
 #include "coordinator/write_obstacle.h"
 #include "links/lane.h"
@@ -46,8 +45,6 @@ static void route_to_target(struct shard *shard, const struct operation *operati
     struct member_index target;
     if (!ring_find_member(shard->ring, operation->target, &target)) {
         origin_answer_outcome(shard, origin, OUTCOME_REFUSED, "ERR no such node");
-    } else if (member_index_equal(target, shard->self) && operation->kind == OPERATION_COMMIT_STEP && !hopped) {
-        relay_commit_here(shard, operation, origin, partition);
     } else if (member_index_equal(target, shard->self)) {
         shard->up.serve(shard, operation, origin);
     } else if (hopped) {
@@ -280,6 +277,9 @@ void router_on_operation(struct shard *shard, const struct source *source, struc
         operation->deadline_ms -= message.hopped ? (uint32_t)age_ms : 0;
         operation->stamp_ms -= operation->stamp_ms == 0 ? 0 : (uint32_t)age_ms;
     }
+    origin.confirms =
+        message.sender_confirms && !is_mail &&
+        message.placement_mark == ring_placement_mark(shard->ring, partition_of(shard, &message.operation));
     if (tagged.size > 0) {
         message_decode_operation_fields(tagged, &message);
         shard->coordinator->arriving = message.has_copy ? &message : NULL;

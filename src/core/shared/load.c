@@ -22,6 +22,13 @@ bool load_step_is_full(const struct shard *shard) {
     return arena_bytes(&shard->scratch) > shard->load.budget.step_bytes;
 }
 
+bool load_output_is_backed_up(const struct shard *shard, const struct buffer *output) {
+    enum { BACKLOG_BYTES_MIN = 8 * 1024 * 1024 };
+    const struct memory_budget *budget = shard->load.budget.shared;
+    return buffer_size(output) > BACKLOG_BYTES_MIN && budget != NULL &&
+           buffer_size(output) > budget->write_bytes / shard->options.shard_count;
+}
+
 static uint32_t working_requests(const struct shard *shard) {
     return shard->load.requests - shard->load.locks - shard->load.intent_parts;
 }

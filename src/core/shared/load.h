@@ -90,6 +90,8 @@ void load_init(struct shard *shard);
 bool load_admits(struct shard *shard, const struct operation *operation);
 /* No further request may start in this step. */
 bool load_step_is_full(const struct shard *shard);
+/* Whether that output of a connection is so long that a peer which can do without more should get none. */
+bool load_output_is_backed_up(const struct shard *shard, const struct buffer *output);
 /* Half of what may be is under way. */
 bool load_is_crowded(const struct shard *shard);
 /* Whether this shard stores more of other nodes' data. They may use the reserve of a full disk. */

@@ -13,6 +13,7 @@ struct source {
     uint32_t shard;   /* for mail */
     bool is_patient;  /* the answer may be sent a moment later (links/lane.h) */
     bool is_shipment; /* the answer goes to this shard's inbox (regions/inbox.h) */
+    bool is_from_log; /* the answer goes to this shard's log (consensus/merging.h) */
 };
 
 enum origin_kind {
@@ -29,8 +30,6 @@ enum requester_trait {
     REQUESTER_BATCHES_READS = 1 << 2, /* they may join a read batch (routing/read_batch.h) */
     REQUESTER_IS_BARRIER = 1 << 3,    /* they only wait for the key's lock (routing/delegation.h) */
     REQUESTER_COMMITS_LOCKS = 1 << 4, /* they are locks that it has taken over to commit, and it has a `resume` */
-    REQUESTER_MERGES_INTENTS =
-        1 << 5, /* they are merges, and its `resume` is called once this node's copy has the delta */
 };
 
 /* A module that sends operations. Each is a constant of that module. */
@@ -45,6 +44,7 @@ struct origin {
     enum origin_kind kind;
     bool may_postpone;    /* coordinator/large_reads.h */
     bool is_abandoned;    /* the sender has said so (wire/abandoned_message.h) */
+    bool confirms;        /* the sender is a replica that can confirm the leader's term (routing/confirming.h) */
     struct source source; /* of ORIGIN_MESSAGE; otherwise zero */
     union {
         const struct core_client *client;  /* ORIGIN_CLIENT */

@@ -66,6 +66,8 @@ struct shard_calls {
     void (*peer_lost)(struct shard *shard, struct member_index member);
     /* The answer to a put that this shard made to itself: a hint that became its own data, or a shipment. */
     void (*absorbed)(struct shard *shard, uint64_t request, enum answer_status status);
+    /* Likewise for a write from this replica's log. */
+    void (*merged)(struct shard *shard, uint64_t request, bool is_stored);
     bool (*count_own_copy)(struct shard *shard, const struct waiting_write *stored); /* routing/relay_leases.h */
     /* That many replicas of another region have stored the PUT with this request id (regions/shipping.h). */
     void (*shipped)(struct shard *shard, uint64_t request, struct region region, uint32_t copies);
@@ -76,9 +78,9 @@ struct shard_calls {
     /* Routes an operation again that this replica has not served, because it does not lead the partition. */
     void (*route_again)(struct shard *shard, const struct operation *operation, const struct origin *origin,
                         struct partition partition);
-    /* Takes over a write that is in doubt at this leader, together with its attempt (routing/relay.h). */
-    void (*inquire)(struct shard *shard, const struct operation *operation, const struct origin *origin,
-                    struct open_attempt *attempt);
+    /* Takes over a write that is in doubt at this leader, together with its attempt (routing/resending.h). */
+    void (*resend)(struct shard *shard, const struct operation *operation, const struct origin *origin,
+                   struct open_attempt *attempt);
     /* Brings the deltas that an inquiry has found to W nodes (transactions/commit/redo.h). */
     void (*finish_write)(struct shard *shard, const struct operation *operation, struct view entries, uint64_t label,
                          const struct origin *origin);
@@ -245,7 +247,9 @@ struct shard {
     struct acceptors *acceptors;
     struct vote_copies *vote_copies;
     struct leaders *leaders;
-    struct intents *intents;
+    struct log_store *log_store;
+    struct log_streams *log_streams;
+    struct commits *commits;
     struct participants *participants;
     struct attempts *attempts;
     struct receipts *receipts;

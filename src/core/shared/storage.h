@@ -36,7 +36,7 @@ static inline struct partition storage_redo_of(struct partition partition) {
     return (struct partition){(uint16_t)(partition.value + 2 * PARTITION_COUNT_MOST)};
 }
 
-/* So is a partition's promise and intent list (consensus/acceptor.h). */
+/* So is a partition's promise and log (consensus/log_store.h). */
 static inline struct partition storage_votes_of(struct partition partition) {
     return (struct partition){(uint16_t)(partition.value + 3 * PARTITION_COUNT_MOST)};
 }

@@ -141,6 +141,11 @@ bool transaction_keys_free(struct shard *shard, struct list *keys, size_t count)
     return list_empty(keys);
 }
 
+void transaction_rest(struct shard *shard, struct transaction *transaction, uint32_t ms) {
+    transaction->is_resting = true;
+    timers_schedule(&shard->timers, &transaction->alarm.timer, instant_after_ms(shard_now(shard), ms));
+}
+
 uint32_t transaction_left_ms(const struct shard *shard, const struct transaction *transaction) {
     uint64_t now = shard_now(shard).ns;
     return now < transaction->until.ns ? (uint32_t)((transaction->until.ns - now) / NS_PER_MS) : 0;

@@ -193,6 +193,8 @@ static inline bool transaction_is_snapshot(const struct transaction *transaction
     return transaction->snapshot.state != SNAPSHOT_NONE;
 }
 
+/* The transaction goes on after that time. */
+void transaction_rest(struct shard *shard, struct transaction *transaction, uint32_t ms);
 uint32_t transaction_left_ms(const struct shard *shard, const struct transaction *transaction);
 /* A commit with a record cannot be aborted, so its locks must not expire under it. Such a commit begins, and a failed
  * attempt is repeated, only while an eighth of the transaction's time is left. */

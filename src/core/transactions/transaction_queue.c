@@ -293,9 +293,10 @@ static bool has_free_keys(const struct group_member *member, uint64_t scan) {
     return true;
 }
 
-/* A tracking client's locks and result are its own. A member that is short of time would cut the group's time short. */
+/* A tracking client's locks and result are its own, and so is a repeated request's receipt. A member that is short of
+ * time would cut the group's time short. */
 static bool may_share(const struct shard *shard, const struct group_member *member) {
-    return member->groups_left > 0 && member->operation.client == 0 &&
+    return member->groups_left > 0 && member->operation.client == 0 && !member->operation.attempt.is_repeated &&
            group_member_left_ms(shard, member) >= shard->options.deadline_ms;
 }
 

@@ -89,11 +89,6 @@ void transactions_release(struct shard *shard) {
     pool_release(&shard->transactions->key_pool);
 }
 
-static void sleep_for(struct shard *shard, struct transaction *transaction, uint32_t ms) {
-    transaction->is_resting = true;
-    timers_schedule(&shard->timers, &transaction->alarm.timer, instant_after_ms(shard_now(shard), ms));
-}
-
 /* ---- locking ---- */
 
 /* A transfer moves the transaction's end far on, but no wait for a lock takes longer than one deadline. */
@@ -218,7 +213,7 @@ static bool unlock_some(struct shard *shard, struct transaction *transaction) {
         lock_leases_give_up_some(shard, transaction);
     }
     if (transaction->unlocking != NULL) {
-        sleep_for(shard, transaction, 1);
+        transaction_rest(shard, transaction, 1);
     }
     return transaction->unlocking == NULL;
 }
@@ -264,6 +259,9 @@ static void free_and_answer(struct shard *shard, struct transaction *transaction
         .outcome = transaction->failure,
         .regions = transaction->regions,
         .work_us = reported_work_us(transaction->work_ns),
+        .is_logged = transaction->commit.has_earlier_reply ||
+                     (transaction->operation.attempt.is_repeated && transaction->commit.round == ROUND_COMMITTED),
+        .horizon = transaction->commit.horizon,
         .no_ops = transaction->no_ops,
         .sole_holders = key_filter_is_empty(transaction->no_ops) ? 0 : transaction->sole_holders,
         .object = transaction->failure == OUTCOME_DONE ? blob_view(&reply) : (struct view){0},
@@ -398,7 +396,7 @@ static void go_on_restarting(struct shard *shard, struct transaction *transactio
     } else if (transaction->must_rest || transaction->leases.awaited > 0 ||
                commit_pause_holds_back(shard, transaction)) {
         transaction->must_rest = false;
-        sleep_for(shard, transaction, REST_MS);
+        transaction_rest(shard, transaction, REST_MS);
     } else if (transaction->must_restart && has_failed_too_often(shard, transaction)) {
         blame_guesses(shard, transaction);
         end_with(shard, transaction, OUTCOME_NOREPLICAS, (struct view){0});
@@ -518,7 +516,7 @@ static void run(struct shard *shard, struct transaction *transaction, uint64_t s
     const bool meets_flush = flush_was_under_way(shard, transaction->flush_words);
     if (meets_flush || (transaction->run == NULL && !transaction_run_begin(shard, transaction))) {
         if (!meets_flush && transaction_is_snapshot(transaction)) {
-            sleep_for(shard, transaction, REST_MS);
+            transaction_rest(shard, transaction, REST_MS);
         } else {
             rest_and_restart(shard, transaction);
         }
@@ -541,12 +539,12 @@ static void run(struct shard *shard, struct transaction *transaction, uint64_t s
         rest_and_restart(shard, transaction);
     } else if (state == RUN_FINISHED && (awaits_backup || lock_leases_are_being_renewed(transaction) ||
                                          lock_leases_reserve_commit_time(shard, transaction))) {
-        sleep_for(shard, transaction, 1);
+        transaction_rest(shard, transaction, 1);
     } else if (state == RUN_FINISHED) {
         finish_run(shard, transaction);
     } else if (transaction_run_awaits_memory(transaction)) {
         transaction->leases.work += NS_PER_MS / WORK_UNIT_NS; /* the other command's work brings this one nearer too */
-        sleep_for(shard, transaction, 1);
+        transaction_rest(shard, transaction, 1);
     }
 }
 
@@ -888,7 +886,7 @@ static void repeat_without_guesses(struct shard *shard, struct transaction *fail
     transaction->age = failed->age;
     failed->origin = (struct origin){.kind = ORIGIN_NOBODY};
     failed->failure = OUTCOME_REFUSED;
-    sleep_for(shard, transaction, 1);
+    transaction_rest(shard, transaction, 1);
 }
 
 void transactions_begin_with(struct shard *shard, const struct operation *operation, const struct origin *origin,

@@ -14,7 +14,8 @@ static uint8_t *entry_of(const struct shard *shard, struct view key) {
 /* The switch of a keyspace also waits for epochs, and asks for no confirmation. */
 bool deferred_hints_add(struct shard *shard, const struct source *source, const struct message_put *put) {
     if (disk_space_takes_handoffs(&shard->load.disk) || source->lane == NULL || source->is_shipment ||
-        !wire_id_is_delivery(put->request) || !ring_is_owner(shard->ring, put->partition, shard->self) ||
+        source->is_from_log || !wire_id_is_delivery(put->request) ||
+        !ring_is_owner(shard->ring, put->partition, shard->self) ||
         keyspace_of_key(shard->options.keyspaces, put->key)->is_switching) {
         return false;
     }

@@ -1,11 +1,12 @@
 #include "transactions/commit/commit_pause.h"
 
-#include "consensus/open_lists.h"
+#include "consensus/open_logs.h"
 #include "replica/hints/hint_count.h"
 #include "replica/redo_log.h"
 #include "shared/shard_state.h"
 #include "transactions/commit/atomic_batch.h"
-#include "transactions/commit/participant.h"
+#include "transactions/commit/leader_answers.h"
+#include "transactions/commit/prepared.h"
 #include "transactions/transaction_keys.h"
 
 static bool runs_commit(const struct shard *shard) {
@@ -20,16 +21,16 @@ static bool runs_commit(const struct shard *shard) {
     return shard->redos->by_id.size > 0;
 }
 
-/* A barrier makes the leader shorten the list at once, or brings about an election. */
-static bool awaits_intents(struct shard *shard, enum poll_verb verb) {
+/* A barrier makes the leader retire its entries at once, or brings about an election. */
+static bool awaits_entries(struct shard *shard, enum poll_verb verb) {
     size_t count;
-    const struct partition *partitions = open_lists_find(shard, &count);
+    const struct partition *partitions = open_logs_find(shard, &count);
     bool awaits_any = false;
     for (size_t i = 0; i < count; i++) {
         const bool awaits =
-            open_list_is_orphaned(shard, partitions[i]) || open_list_has_transaction(shard, partitions[i]);
+            open_log_is_orphaned(shard, partitions[i]) || open_log_has_transaction(shard, partitions[i]);
         if (awaits && verb == POLL_PAUSE) {
-            participant_wake_leader(shard, partitions[i]);
+            leader_answers_wake(shard, partitions[i]);
         }
         awaits_any = awaits_any || awaits;
     }
@@ -42,7 +43,7 @@ struct commit_activity commit_pause_poll(struct shard *shard, enum poll_verb ver
         shard->options.shard_index,     shard->transactions->commits,
         shard->atomic_batches->written, shard->redo_log->stored_pieces,
         shard->hint_count->handed_off,  shard->participants->prepared + shard->participants->commits};
-    const bool is_committing = awaits_intents(shard, verb) || runs_commit(shard) ||
+    const bool is_committing = awaits_entries(shard, verb) || runs_commit(shard) ||
                                shard->atomic_batches->map.size > 0 || !redo_log_is_empty(shard);
     if (verb != POLL_PEEK) {
         shard->transactions->paused_until = instant_after_ms(shard_now(shard), verb == POLL_PAUSE ? pause_ms : 0);

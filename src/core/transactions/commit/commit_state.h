@@ -7,6 +7,7 @@
 #include "coordinator/write_obstacle.h"
 #include "transactions/commit/redo.h"
 #include "version/clock.h"
+#include "wire/commit_message.h"
 
 struct transaction_key;
 
@@ -20,7 +21,7 @@ enum commit_state {
     COMMIT_REFUSED,    /* nothing was written; see the transaction's `failure` */
 };
 
-enum two_phase_stage { TWO_PHASE_PLANNED, TWO_PHASE_PREPARING, TWO_PHASE_COMMITTING, TWO_PHASE_DONE };
+enum round_stage { ROUND_PLANNED, ROUND_SENT, ROUND_ASKING, ROUND_COMMITTED, ROUND_ABORTED, ROUND_IN_DOUBT };
 
 struct transaction_commit {
     enum commit_stage stage;
@@ -38,10 +39,17 @@ struct transaction_commit {
     const struct transaction_key *expired; /* a key that is written after it had expired, or NULL */
     bool is_too_large;                     /* one key's change does not fit into a message */
     struct wall_time renewal_deadline;     /* the earliest of its keys (shared/renewals.h) */
-    /* Only for linearizable keys (two_phase.h). `stage` then stays PREPARING. */
-    enum two_phase_stage two_phase;
-    bool has_published;
-    struct transaction_key *primary; /* the first key of that partition; NULL if nothing is written */
+    /* Only for linearizable keys (one_round.h). `stage` then stays PREPARING. */
+    enum round_stage round;
+    enum commit_step_kind step;
+    struct commit_id *id;          /* or NULL */
+    struct transaction_key *first; /* the first key of the first partition */
+    bool publishes;                /* its locks last until its messages are published */
+    bool has_doubt;                /* a step has ended in doubt */
+    bool has_earlier_reply;        /* of another copy of its forwarded request */
+    uint64_t horizon;              /* that has passed the id of its forwarded request; or 0 */
+    struct instant asked_at;
+    struct instant asks_until;
     struct hybrid_time latest;
     size_t written_bytes;
 };
@@ -51,9 +59,10 @@ struct key_commit {
     struct hybrid_time locked_at; /* the timestamp that its lock was granted with */
     size_t written_bytes;         /* of the operations that have changed it; 0: it is unchanged */
     uint64_t staged_tree;         /* the id of the one that replaces it, or 0 */
-    bool is_in_batch;             /* it has been sent in the atomic batch */
-    struct wall_time judged_at;   /* linearizable: its leader counts what was due by then as expired */
-    struct wall_time relied_on;   /* linearizable: the latest expiry after that which the run has seen, or 0 */
+    uint8_t holder_shard;
+    bool is_in_batch;           /* it has been sent in the atomic batch */
+    struct wall_time judged_at; /* linearizable: its leader counts what was due by then as expired */
+    struct wall_time relied_on; /* linearizable: the latest expiry after that which the run has seen, or 0 */
 };
 
 #endif

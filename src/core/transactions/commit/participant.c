@@ -1,503 +1,329 @@
 #include "transactions/commit/participant.h"
 
-#include "base/mutant.h"
+#include "base/numbers.h"
 #include "consensus/expiry_time.h"
+#include "consensus/logs.h"
 #include "coordinator/agreement.h"
-#include "coordinator/intents.h"
 #include "coordinator/lifecycle.h"
 #include "coordinator/locks.h"
-#include "failover/attempts.h"
-#include "replica/due.h"
-#include "routing/leader_questions.h"
+#include "coordinator/repeats.h"
+#include "transactions/commit/prepared.h"
 #include "version/object_codec.h"
 
-enum { BARRIER_CHECK_MS = 2 };
+/* More than a change needs besides its lists and writes. */
+enum { CHANGE_HEADER_BYTES = 128 };
 
-/* A step or a question whose answer waits for an election, a round, or the intents before a barrier. */
-struct question {
-    struct round_waiter waiter;
-    struct origin origin;
-    struct partition partition;
-    enum two_phase_step step;
-    struct transaction_id transaction;
-    struct instant until;
-    enum outcome outcome; /* if its round succeeds */
-    uint64_t intent;      /* COMMIT: the id of its record, or 0. BARRIER: the latest intent before it */
-    uint64_t term;        /* BARRIER: the counter of the term in which it waits */
+/* ---- the answer ---- */
+
+struct part_waiter {
+    struct log_waiter waiter;
+    struct step_answer *answer;
 };
 
-static alarm_handler check_barriers;
+/* It is at the start of its own memory. */
+struct step_answer {
+    struct blob memory;
+    struct origin origin;
+    enum outcome outcome;
+    bool is_repeat;      /* the forwarded request has had its effect already, */
+    struct blob receipt; /* and this is the body of its receipt */
+    size_t added;
+    size_t awaited;
+    struct part_waiter waiters[];
+};
 
-void participants_init(struct shard *shard) {
-    pool_init(&shard->participants->question_pool, sizeof(struct question), 64);
-    list_init(&shard->participants->barriers);
-    shard->participants->barrier_check.ring = check_barriers;
-}
-
-void participants_release(struct shard *shard) {
-    pool_release(&shard->participants->question_pool);
-}
-
-static struct intent *find_intent(const struct leader *leader, enum intent_kind kind,
-                                  struct transaction_id transaction) {
-    struct intent *intent = intent_next(leader, NULL);
-    while (intent != NULL &&
-           (intent->body.kind != kind || !transaction_id_equal(intent->body.transaction, transaction))) {
-        intent = intent_next(leader, intent);
+static void on_part_ended(struct shard *shard, struct log_waiter *waiter, bool has_succeeded) {
+    struct step_answer *pending = CONTAINER_OF(waiter, struct part_waiter, waiter)->answer;
+    ENSURE(pending->awaited > 0);
+    if (!has_succeeded) {
+        pending->outcome = pending->is_repeat ? OUTCOME_UNCHANGED : OUTCOME_INDOUBT;
+        pending->is_repeat = false;
     }
-    return intent;
-}
-
-/* ---- spreading outcomes ---- */
-
-/* The prepared intent must leave the stored list before the participant acknowledges the outcome. */
-static void resolve_committed(struct shard *shard, struct intent *prepared) {
-    leader_await_round(shard, leader_find(shard, prepared->partition), NEEDS_ACCEPT, NULL);
-    intent_commit(shard, prepared);
-}
-
-static void on_outcome(struct shard *shard, uint64_t id, const struct result *result) {
-    struct intent *intent = intent_find(shard, id);
-    if (intent == NULL || intent->body.kind != INTENT_PREPARED) {
-        return;
-    }
-    intent->awaited = 0;
-    if (result->outcome == OUTCOME_DONE && leader_serves(shard, intent->partition)) {
-        resolve_committed(shard, intent);
-    } else if (result->outcome == OUTCOME_UNCHANGED) {
-        intent_drop(shard, intent);
+    if (--pending->awaited == 0) {
+        struct step_answer answer = *pending;
+        blob_give(&shard->blobs, &answer.memory);
+        origin_answer(shard, &answer.origin,
+                      &(struct result){.outcome = answer.outcome,
+                                       .is_logged = answer.is_repeat,
+                                       .object = blob_view(&answer.receipt)});
+        blob_give(&shard->blobs, &answer.receipt);
     }
 }
 
-static void ask_for_outcome(struct shard *shard, struct intent *prepared) {
-    static const struct requester requester = {.answer = on_outcome};
-    const struct origin origin = origin_of(&requester, prepared->id);
-    const struct transaction_id transaction = prepared->body.transaction;
-    prepared->awaited = 1;
-    shard->participants->recoveries++;
-    leader_question_send(shard, transaction.primary, TWO_PHASE_QUERY, transaction, shard->options.deadline_ms, &origin);
+static struct step_answer *answer_new(struct shard *shard, const struct origin *origin, size_t count) {
+    const struct blob memory =
+        blob_take(&shard->blobs, sizeof(struct step_answer) + count * sizeof(struct part_waiter));
+    struct step_answer *answer = (void *)memory.data;
+    *answer = (struct step_answer){.memory = memory, .origin = *origin, .awaited = count};
+    return answer;
 }
 
-static void on_acknowledgement(struct shard *shard, uint64_t id, const struct result *result) {
-    struct intent *record = intent_find(shard, id);
-    if (record == NULL) {
-        return;
-    }
-    record->has_failed_answer = record->has_failed_answer || result->outcome != OUTCOME_DONE;
-    if (--record->awaited == 0 && !record->has_failed_answer) {
-        intent_drop(shard, record);
-    }
+static struct log_waiter *next_waiter(struct step_answer *answer) {
+    ENSURE(answer->added < answer->awaited);
+    struct part_waiter *part = &answer->waiters[answer->added++];
+    *part = (struct part_waiter){.waiter.on_end = on_part_ended, .answer = answer};
+    return &part->waiter;
 }
 
-static void announce_commit(struct shard *shard, struct intent *record) {
-    static const struct requester requester = {.answer = on_acknowledgement};
-    const struct origin origin = origin_of(&requester, record->id);
-    const struct transaction_id transaction = record->body.transaction;
-    struct reader partitions = reader_of(arena_copy(&shard->scratch, record->body.participants));
-    record->awaited = (uint32_t)(reader_left(&partitions) / sizeof(uint16_t));
-    record->has_failed_answer = false;
-    while (reader_left(&partitions) > 0) {
-        const struct partition partition = {read_u16(&partitions)};
-        leader_question_send(shard, partition, TWO_PHASE_COMMITTED, transaction, shard->options.deadline_ms, &origin);
-    }
-}
+/* ---- checking ---- */
 
-/* An answer may come at once and remove intents, so this collects their ids first. */
-void participants_tick(struct shard *shard) {
-    const struct list *all = &shard->intents->all;
-    uint64_t *ids = NULL;
-    size_t count = 0;
-    LIST_FOR_EACH (const struct intent, intent, all, all) {
-        if (intent->state == INTENT_UNDECIDED && intent->awaited == 0 && intent->due.ns <= shard_now(shard).ns) {
-            ids = arena_grow(&shard->scratch, ids, count, sizeof(*ids));
-            ids[count++] = intent->id;
-        }
-    }
-    for (size_t i = 0; i < count; i++) {
-        struct intent *intent = intent_find(shard, ids[i]);
-        if (intent == NULL || intent->state != INTENT_UNDECIDED || !leader_serves(shard, intent->partition)) {
-            continue;
-        }
-        if (intent->body.kind == INTENT_RECORD) {
-            announce_commit(shard, intent);
-        } else if (!MUTANT(OUTCOME_NEVER_ASKED)) {
-            ask_for_outcome(shard, intent);
-        }
-    }
-}
-
-/* ---- answers ---- */
-
-static struct question *question_new(struct shard *shard, const struct two_phase_message *message,
-                                     struct partition partition, const struct operation *operation,
-                                     const struct origin *origin) {
-    struct question *question = pool_take(&shard->participants->question_pool);
-    question->origin = *origin;
-    question->partition = partition;
-    question->step = message->step;
-    question->transaction = message->transaction;
-    question->until = instant_after_ms(shard_now(shard), operation->deadline_ms);
-    return question;
-}
-
-static void answer(struct shard *shard, struct question *question, enum outcome outcome) {
-    const struct origin origin = question->origin;
-    pool_give(&shard->participants->question_pool, question);
-    origin_answer_outcome(shard, &origin, outcome, "");
-}
-
-/* Another node tries the next replica by itself. */
-static void redirect(struct shard *shard, struct question *question) {
-    const struct question kept = *question;
-    if (question->origin.source.lane != NULL || question->until.ns <= shard_now(shard).ns) {
-        answer(shard, question, OUTCOME_NOREPLICAS);
-        return;
-    }
-    pool_give(&shard->participants->question_pool, question);
-    leader_question_send(shard, kept.partition, kept.step, kept.transaction,
-                         (uint32_t)((kept.until.ns - shard_now(shard).ns) / NS_PER_MS), &kept.origin);
-}
-
-static void on_round(struct shard *shard, struct round_waiter *waiter, enum round_end end) {
-    struct question *question = CONTAINER_OF(waiter, struct question, waiter);
-    if (end == ROUND_SUCCEEDED) {
-        struct intent *record = question->step == TWO_PHASE_COMMIT ? intent_find(shard, question->intent) : NULL;
-        if (record != NULL) {
-            announce_commit(shard, record);
-        }
-        answer(shard, question, question->outcome);
-    } else if (question->step == TWO_PHASE_COMMIT || question->step == TWO_PHASE_PREPARE) {
-        answer(shard, question,
-               question->step == TWO_PHASE_COMMIT && end == ROUND_FAILED ? OUTCOME_INDOUBT : OUTCOME_UNCHANGED);
-    } else {
-        redirect(shard, question);
-    }
-}
-
-static void answer_after_round(struct shard *shard, struct question *question, enum outcome outcome) {
-    question->outcome = outcome;
-    question->waiter.on_end = on_round;
-    leader_await_round(shard, leader_find(shard, question->partition), NEEDS_CONFIRM, &question->waiter);
-}
-
-/* ---- questions ---- */
-
-/* NULL unless this very lock is still held. */
-static struct request *find_lock(const struct shard *shard, struct partition partition, uint64_t id,
-                                 struct hybrid_time locked_at) {
-    struct request *request = request_find(shard, id);
-    const bool is_held = request != NULL && request->state == REQUEST_LOCKED && request_is_linearizable(request) &&
-                         request->partition.value == partition.value &&
-                         request->write.version.stamp.time.value == locked_at.value;
-    return is_held ? request : NULL;
-}
-
-static void check_barrier(struct shard *shard, struct question *barrier) {
-    struct leader *leader = leader_find(shard, barrier->partition);
-    if (!leader_serves(shard, barrier->partition) || leader->list.term.counter != barrier->term ||
-        barrier->until.ns <= shard_now(shard).ns) {
-        redirect(shard, barrier);
-        return;
-    }
-    for (const struct intent *intent = intent_next(leader, NULL); intent != NULL;
-         intent = intent_next(leader, intent)) {
-        const bool is_awaited =
-            barrier->step == TWO_PHASE_END_TERM ? intent->body.receipts.size > 0 : intent->key_count > 0;
-        if (intent->id <= barrier->intent && is_awaited) {
-            list_push_back(&shard->participants->barriers, &barrier->waiter.link);
-            timers_schedule(&shard->timers, &shard->participants->barrier_check.timer,
-                            instant_after_ms(shard_now(shard), BARRIER_CHECK_MS));
-            return;
-        }
-    }
-    if (barrier->step == TWO_PHASE_END_TERM) {
-        answer(shard, barrier, OUTCOME_DONE); /* that holds even if this term has ended too */
-        return;
-    }
-    leader_refresh(shard, leader);
-    answer_after_round(shard, barrier, OUTCOME_DONE);
-}
-
-static void check_barriers(struct shard *shard, struct alarm *alarm) {
-    struct list barriers;
-    struct list_node *node;
-    (void)alarm;
-    list_init(&barriers);
-    list_append(&barriers, &shard->participants->barriers);
-    while ((node = list_take_first(&barriers)) != NULL) {
-        check_barrier(shard, CONTAINER_OF(node, struct question, waiter.link));
-    }
-}
-
-/* The answer waits for its round before anything else happens, because ending a request may end the term. */
-static void serve_question(struct shard *shard, struct question *question) {
-    struct leader *leader = leader_find(shard, question->partition);
-    const struct transaction_id transaction = question->transaction;
-    if (question->step == TWO_PHASE_END_TERM) {
-        leader_pass_term(shard, question->partition, transaction.lock);
-    }
-    if (question->step == TWO_PHASE_BARRIER || question->step == TWO_PHASE_END_TERM) {
-        question->intent = shard->intents->next_id;
-        question->term = leader->list.term.counter;
-        check_barrier(shard, question);
-    } else if (question->step == TWO_PHASE_PASS_EXPIRIES) {
-        (void)expiry_time_raise(shard, leader, (struct wall_time){expiry_time_now(shard, leader).ms - DUE_MARGIN_MS});
-        leader_refresh(shard, leader);
-        answer_after_round(shard, question, OUTCOME_DONE);
-    } else if (question->step == TWO_PHASE_COMMITTED) {
-        struct intent *prepared = find_intent(leader, INTENT_PREPARED, transaction);
-        answer_after_round(shard, question, OUTCOME_DONE);
-        if (prepared != NULL) {
-            resolve_committed(shard, prepared);
-        }
-    } else {
-        struct request *lock = find_lock(shard, question->partition, transaction.lock, transaction.locked_at);
-        const bool has_record = find_intent(leader, INTENT_RECORD, transaction) != NULL;
-        answer_after_round(shard, question, has_record ? OUTCOME_DONE : OUTCOME_UNCHANGED);
-        if (lock != NULL) {
-            request_leave(shard, lock);
-        }
-    }
-}
-
-static void on_term(struct shard *shard, struct round_waiter *waiter, enum round_end end) {
-    struct question *question = CONTAINER_OF(waiter, struct question, waiter);
-    if (end == ROUND_SUCCEEDED && leader_serves(shard, question->partition)) {
-        serve_question(shard, question);
-    } else {
-        redirect(shard, question);
-    }
-}
-
-#define MALFORMED_ERROR "ERR internal error: the commit message is malformed"
-
-void participant_take_question(struct shard *shard, const struct operation *operation, const struct origin *origin) {
-    const struct partition partition = {(uint16_t)operation->ask_leader.partition};
-    struct two_phase_message message;
-    if (!two_phase_message_decode(operation->value, &message) || message.step < TWO_PHASE_COMMITTED ||
-        message.transaction.lock > INT64_MAX || operation->ask_leader.partition >= ring_partition_count(shard->ring)) {
-        origin_answer_outcome(shard, origin, OUTCOME_REFUSED, MALFORMED_ERROR);
-        return;
-    }
-    leader_check_time(shard, partition);
-    if (message.step == TWO_PHASE_END_TERM) {
-        leader_pass_term(shard, partition, message.transaction.lock);
-    }
-    if (leader_serves(shard, partition)) {
-        serve_question(shard, question_new(shard, &message, partition, operation, origin));
-    } else if (leader_may_serve(shard, partition)) {
-        struct question *question = question_new(shard, &message, partition, operation, origin);
-        question->waiter.on_end = on_term;
-        leader_await_term(shard, partition, &question->waiter);
-    } else {
-        origin_answer_because(shard, origin, OUTCOME_NOREPLICAS, REASON_NOT_LEADER, "");
-    }
-}
-
-void participant_wake_leader(struct shard *shard, struct partition partition) {
-    leader_question_send(shard, partition, TWO_PHASE_BARRIER, (struct transaction_id){0}, shard->options.deadline_ms,
-                         &(struct origin){.kind = ORIGIN_NOBODY});
-}
-
-void participant_pass_expiries(struct shard *shard, struct partition partition) {
-    leader_question_send(shard, partition, TWO_PHASE_PASS_EXPIRIES, (struct transaction_id){0},
-                         shard->options.deadline_ms, &(struct origin){.kind = ORIGIN_NOBODY});
-}
-
-/* ---- preparing and committing ---- */
-
-/* The locks of one step, once they have been checked. */
-struct step_locks {
-    uint64_t *written; /* their ids, in the order of the intent's writes */
-    uint64_t *read;
-    size_t written_count;
-    size_t read_count;
+struct checked_part {
+    struct leader *leader;
+    struct view locks;
     uint64_t epoch;
 };
 
-/* Returns false if a lock has ended, or is named twice. */
-static bool check_locks(struct shard *shard, struct partition partition, struct view locks,
-                        struct step_locks *ret_locks) {
-    struct step_locks found = {.epoch = UINT64_MAX};
-    struct two_phase_lock lock;
-    struct object delta;
-    const uint64_t visit = shard->next_request++;
-    for (struct reader reader = reader_of(locks); two_phase_lock_read(&reader, &lock);) {
-        struct request *request = find_lock(shard, partition, lock.id, lock.locked_at);
-        if (request == NULL || request->lock.visit == visit || locks_is_broken(shard, request) ||
-            (lock.change.size > 0 &&
-             (!object_decode(two_phase_change_decode(lock.change).delta, &shard->scratch, &delta) ||
-              object_is_absent(&delta) || !object_is_whole(&delta)))) {
-            return false;
-        }
-        uint64_t **ids = lock.change.size > 0 ? &found.written : &found.read;
-        size_t *count = lock.change.size > 0 ? &found.written_count : &found.read_count;
-        *ids = arena_grow(&shard->scratch, *ids, *count, sizeof(**ids));
-        (*ids)[(*count)++] = lock.id;
-        request->lock.visit = visit;
-        found.epoch = request->epoch < found.epoch ? request->epoch : found.epoch;
-    }
-    *ret_locks = found;
-    return found.written_count + found.read_count > 0;
+struct checked_step {
+    struct commit_step step;
+    struct checked_part *parts;
+    size_t count;
+};
+
+static bool is_first(const struct commit_step *step, const struct leader *leader) {
+    return partition_list_at(step->partitions, 0).value == leader->partition.value;
 }
 
-/* The context of a COMMIT has the receipts of a forwarded transaction. */
-static struct view receipts_of(struct shard *shard, const struct operation *commit) {
-    struct buffer *receipts = &shard->attempts->receipts;
-    buffer_clear(receipts);
-    if (attempt_exists(&commit->attempt)) {
-        receipt_add(receipts, &shard->attempts->field, commit->attempt.id,
-                    &(struct receipt_body){.result.outcome = OUTCOME_DONE});
+/* NULL unless this very lock is still held. */
+static struct request *find_lock(const struct shard *shard, struct partition partition,
+                                 const struct commit_lock *lock) {
+    struct request *request = request_find(shard, lock->id);
+    const bool is_held = request != NULL && request->state == REQUEST_LOCKED && request_is_linearizable(request) &&
+                         request->partition.value == partition.value &&
+                         request->write.version.stamp.time.value == lock->locked_at.value;
+    return is_held ? request : NULL;
+}
+
+static bool is_valid_change(struct shard *shard, struct view change) {
+    struct object delta;
+    return object_decode(commit_change_decode(change).delta, &shard->scratch, &delta) && !object_is_absent(&delta) &&
+           object_is_whole(&delta);
+}
+
+/* Returns false if a lock has ended, or is named twice. */
+static bool check_locks(struct shard *shard, struct checked_part *part, size_t *ret_bytes) {
+    const uint64_t visit = shard->next_request++;
+    struct reader reader = reader_of(part->locks);
+    *ret_bytes = 0;
+    for (struct commit_lock lock; commit_lock_read(&reader, &lock);) {
+        struct request *request = find_lock(shard, part->leader->partition, &lock);
+        if (request == NULL || request->lock.visit == visit || locks_is_broken(shard, request) ||
+            (lock.change.size > 0 && !is_valid_change(shard, lock.change))) {
+            return false;
+        }
+        request->lock.visit = visit;
+        part->epoch = min_u64(part->epoch, request->epoch);
+        *ret_bytes += lock.change.size > 0 ? request->operation.key.size + lock.change.size + VARINT_BYTES_MOST : 0;
     }
-    buffer_append_view(receipts, commit->context);
+    return part->locks.size > 0;
+}
+
+/* The outcome is DONE if the part can be appended. */
+static struct result check_part(struct shard *shard, const struct commit_step *step, struct checked_part *part,
+                                struct wall_time time) {
+    struct leader *leader = part->leader;
+    const struct partition_log *log = leader_log(leader);
+    const struct attempt attempt = {.id = step->id, .lowest_open = step->lowest_open};
+    size_t bytes;
+    if (!check_locks(shard, part, &bytes) || !expiry_time_raise(shard, leader, time)) {
+        return (struct result){.outcome = OUTCOME_UNCHANGED};
+    }
+    if (step->kind == STEP_CONFIRM) {
+        return (struct result){.outcome = OUTCOME_DONE};
+    }
+    if (!repeats_admit(shard, leader->partition, &attempt) || partition_log_find_prepared(log, step->id) != NULL) {
+        return (struct result){.outcome = OUTCOME_UNCHANGED,
+                               .horizon = log_receipts_horizon(&log->receipts, log->head.floor, step->id)};
+    }
+    bytes += CHANGE_HEADER_BYTES + (is_first(step, leader) ? step->receipts.size + step->partitions.size : 0);
+    const char *problem = leader_room_problem(leader, bytes);
+    return problem != NULL ? result_refused(REASON_NONE, view_of_string(problem))
+                           : (struct result){.outcome = OUTCOME_DONE};
+}
+
+/* NULL unless this shard leads the partition. */
+static struct leader *find_leader(struct shard *shard, struct partition partition) {
+    if (partition.value >= ring_partition_count(shard->ring)) {
+        return NULL;
+    }
+    logs_check_leader(shard, partition);
+    return leader_serves(shard, partition) ? leader_find(shard, partition) : NULL;
+}
+
+static bool is_outcome(const struct commit_step *step) {
+    return step->kind == STEP_COMMIT || step->kind == STEP_ABORT;
+}
+
+/* An outcome goes on at the partitions that still have their leaders. */
+static struct result check_parts(struct shard *shard, struct checked_step *checked) {
+    struct result result = {.outcome = OUTCOME_DONE};
+    struct reader parts = reader_of(checked->step.parts);
+    for (struct commit_part part;
+         (result.outcome == OUTCOME_DONE || is_outcome(&checked->step)) && commit_part_read(&parts, &part);) {
+        struct leader *leader = find_leader(shard, part.partition);
+        if (leader == NULL) {
+            result.outcome = OUTCOME_UNCHANGED;
+            continue;
+        }
+        checked->parts = arena_grow(&shard->scratch, checked->parts, checked->count, sizeof(*checked->parts));
+        struct checked_part *added = &checked->parts[checked->count++];
+        *added = (struct checked_part){leader, part.locks, UINT64_MAX};
+        result = is_outcome(&checked->step) ? result : check_part(shard, &checked->step, added, part.time);
+    }
+    return result;
+}
+
+/* Returns true if the log knows one of the forwarded requests, and the step has been dealt with. The members of a group
+ * run again one by one, so only a request that is alone needs its reply. */
+static bool answers_repeat(struct shard *shard, const struct commit_step *step, struct leader *leader,
+                           const struct origin *origin) {
+    struct reader receipts = reader_of(step->receipts);
+    for (struct receipt receipt; receipt_read(&receipts, &receipt);) {
+        const struct attempt attempt = {.id = receipt.id, .lowest_open = receipt.lowest_open};
+        if (repeats_admit(shard, leader->partition, &attempt)) {
+            continue;
+        }
+        const struct log_receipt *kept = log_receipts_find(&leader_log(leader)->receipts, receipt.id);
+        if (kept == NULL) {
+            const struct result refusal = repeats_refusal(leader, &attempt);
+            origin_answer(shard, origin, &refusal);
+            return true;
+        }
+        struct step_answer *answer = answer_new(shard, origin, 1);
+        answer->outcome = OUTCOME_UNCHANGED;
+        answer->is_repeat = true;
+        answer->receipt = blob_copy(&shard->blobs, kept->body);
+        leader_await_commit(shard, leader, next_waiter(answer));
+        return true;
+    }
+    return false;
+}
+
+/* ---- appending ---- */
+
+/* Without room for replies, the receipts have only their ids. */
+static struct view receipts_of(struct shard *shard, const struct commit_step *step, const struct leader *leader,
+                               struct buffer *receipts) {
+    struct reader forwarded = reader_of(is_first(step, leader) ? step->receipts : (struct view){0});
+    buffer_clear(receipts);
+    if (step->kind == STEP_WRITE) {
+        receipt_write(receipts,
+                      &(struct receipt){step->id, step->lowest_open, commit_receipt_body(COMMIT_RECEIPT_COMMITTED)});
+    }
+    for (struct receipt receipt; receipt_read(&forwarded, &receipt);) {
+        receipt.body = leader_keeps_replies(shard, leader) ? receipt.body : (struct view){0};
+        receipt_write(receipts, &receipt);
+    }
     return buffer_view(receipts);
 }
 
-static void encode_intent(const struct shard *shard, const struct two_phase_message *message, uint64_t epoch,
-                          struct view receipts, struct buffer *intent) {
-    struct two_phase_lock lock;
-    intent_body_begin(intent,
-                      &(struct intent_body){.kind = message->step == TWO_PHASE_COMMIT ? INTENT_WRITE : INTENT_PREPARED,
-                                            .is_of_transaction = true,
-                                            .receipts = receipts,
-                                            .epoch = epoch,
-                                            .transaction = message->transaction});
-    for (struct reader reader = reader_of(message->locks); two_phase_lock_read(&reader, &lock);) {
+static struct view encode_change(struct shard *shard, const struct commit_step *step, const struct checked_part *part) {
+    const struct view first = view_slice(step->partitions, 0, sizeof(uint16_t));
+    struct reader locks = reader_of(part->locks);
+    buffer_clear(&shard->record);
+    log_change_write(&shard->record,
+                     &(struct log_change){.kind = step->kind == STEP_WRITE ? LOG_WRITE : LOG_PREPARE,
+                                          .is_of_transaction = true,
+                                          .id = step->id,
+                                          .lowest_open = step->lowest_open,
+                                          .epoch = part->epoch,
+                                          .latest = step->latest,
+                                          .partitions = is_first(step, part->leader) ? step->partitions : first,
+                                          .receipts = receipts_of(shard, step, part->leader, &shard->encoded)});
+    for (struct commit_lock lock; commit_lock_read(&locks, &lock);) {
         if (lock.change.size > 0) {
-            intent_write_add(intent, &(struct intent_write){request_find(shard, lock.id)->operation.key,
-                                                            two_phase_change_decode(lock.change).delta});
+            log_write_add(&shard->record, &(struct log_write){request_find(shard, lock.id)->operation.key,
+                                                              commit_change_decode(lock.change).delta});
         }
     }
+    return buffer_view(&shard->record);
 }
 
-static void take_written_locks(struct shard *shard, const struct two_phase_message *message) {
-    struct two_phase_lock lock;
-    for (struct reader reader = reader_of(message->locks); two_phase_lock_read(&reader, &lock);) {
-        const struct two_phase_change change = two_phase_change_decode(lock.change);
+static void append_part(struct shard *shard, const struct commit_step *step, const struct checked_part *part) {
+    const uint64_t index = leader_append_encoded(shard, part->leader, encode_change(shard, step, part));
+    struct reader locks = reader_of(part->locks);
+    for (struct commit_lock lock; commit_lock_read(&locks, &lock);) {
+        const struct commit_change change = commit_change_decode(lock.change);
         struct request *request = request_find(shard, lock.id);
         if (change.delta.size > 0) {
             locks_end(shard, request);
-            agreement_enter(request);
-            request->agreement.kept = message->keeps_locks ? LOCK_KEPT : LOCK_ENDS_WITH_MERGE;
-            agreement_count_as_part(shard, request);
             blob_give(&shard->blobs, &request->reply.object);
             request->origin = (struct origin){.kind = ORIGIN_NOBODY};
             request->write.version.after.n = change.last_dot;
             request->write.arrivals = change.arrivals;
+            agreement_hold_for_transaction(shard, request, index);
         }
     }
-}
-
-static uint64_t add_record(struct shard *shard, struct leader *leader, const struct two_phase_message *message,
-                           uint64_t epoch) {
-    buffer_clear(&shard->encoded);
-    intent_body_begin(&shard->encoded, &(struct intent_body){.kind = INTENT_RECORD,
-                                                             .epoch = epoch,
-                                                             .transaction = message->transaction,
-                                                             .participants = message->participants});
-    return intent_propose(shard, leader, buffer_view(&shard->encoded), NULL, message->latest)->id;
-}
-
-/* Returns NULL, or the error if nothing was added. */
-static const char *add_intent(struct shard *shard, struct leader *leader, const struct two_phase_message *message,
-                              const struct operation *operation, const struct step_locks *locks) {
-    struct buffer encoded = {0};
-    encode_intent(shard, message, locks->epoch,
-                  message->step == TWO_PHASE_COMMIT ? receipts_of(shard, operation) : (struct view){0}, &encoded);
-    const char *problem = intents_room_problem(leader, buffer_size(&encoded));
-    if (problem == NULL) {
-        take_written_locks(shard, message);
-        clock_observe(&shard->clock, shard_wall(shard), message->latest);
-        struct intent *intent = intent_propose(shard, leader, buffer_view(&encoded), locks->written, message->latest);
-        intent->due = instant_after_ms(shard_now(shard), message->patience_ms);
-        shard_trace_peer(shard, TRACE_PREPARED, shard->self, NULL);
-        shard->participants->prepared += message->step == TWO_PHASE_PREPARE ? 1 : 0;
-        shard->participants->commits += message->step == TWO_PHASE_COMMIT ? 1 : 0;
+    if (step->kind == STEP_PREPARE) {
+        struct log_entry *prepared =
+            CONTAINER_OF(leader_log(part->leader)->prepared.head.previous, struct log_entry, link);
+        ENSURE(prepared->index == index);
+        prepared->due = instant_after_ms(shard_now(shard), step->patience_ms);
+        shard->participants->prepared++;
     }
-    buffer_release(&encoded);
-    return problem;
+    shard->participants->commits += is_first(step, part->leader) ? 1 : 0;
+    shard_trace_peer(shard, TRACE_PREPARED, shard->self, NULL);
 }
 
 /* The transaction had all its locks at one time, so the keys that it has only read need them no longer. */
-static void prepare_or_commit(struct shard *shard, const struct two_phase_message *message, struct partition partition,
-                              const struct operation *operation, const struct origin *origin) {
-    struct leader *leader = leader_find(shard, partition);
-    struct step_locks locks;
-    if (!check_locks(shard, partition, message->locks, &locks) ||
-        (message->step == TWO_PHASE_COMMIT && locks.written_count == 0) ||
-        !expiry_time_raise(shard, leader, message->time)) {
-        origin_answer_outcome(shard, origin, OUTCOME_UNCHANGED, "");
-        return;
-    }
-    const char *problem = locks.written_count > 0 ? add_intent(shard, leader, message, operation, &locks) : NULL;
-    if (problem != NULL) {
-        origin_answer_outcome(shard, origin, OUTCOME_REFUSED, problem);
-        return;
-    }
-    struct question *question = question_new(shard, message, partition, operation, origin);
-    if (message->step == TWO_PHASE_COMMIT && message->participants.size > 0) {
-        question->intent = add_record(shard, leader, message, locks.epoch);
-    }
-    answer_after_round(shard, question, OUTCOME_DONE);
-    for (size_t i = 0; i < locks.read_count && !message->keeps_locks; i++) {
-        struct request *request = request_find(shard, locks.read[i]);
+static void release_read_locks(struct shard *shard, const struct checked_part *part) {
+    struct reader locks = reader_of(part->locks);
+    for (struct commit_lock lock; commit_lock_read(&locks, &lock);) {
+        struct request *request = find_lock(shard, part->leader->partition, &lock);
         if (request != NULL) {
             request_leave(shard, request);
         }
     }
 }
 
-static void release_locks(struct shard *shard, struct view locks) {
-    struct two_phase_lock lock;
-    for (struct reader reader = reader_of(locks); two_phase_lock_read(&reader, &lock);) {
-        struct request *request = request_find(shard, lock.id);
-        if (request == NULL || request->write.version.stamp.time.value != lock.locked_at.value) {
-            continue;
+static void take_parts(struct shard *shard, const struct checked_step *checked, const struct origin *origin) {
+    const struct commit_step *step = &checked->step;
+    for (size_t i = 0; i < checked->count; i++) {
+        if (is_first(step, checked->parts[i].leader) && answers_repeat(shard, step, checked->parts[i].leader, origin)) {
+            return;
         }
-        if (request->state == REQUEST_LOCKED) {
-            request_leave(shard, request);
-        } else if (request->state == REQUEST_AGREEING) {
-            agreement_release(shard, request);
+    }
+    struct step_answer *answer = answer_new(shard, origin, checked->count);
+    for (size_t i = 0; i < checked->count; i++) {
+        if (step->kind == STEP_CONFIRM) {
+            leader_await_confirmation(shard, checked->parts[i].leader, next_waiter(answer));
+        } else {
+            append_part(shard, step, &checked->parts[i]);
+            leader_await_commit(shard, checked->parts[i].leader, next_waiter(answer));
         }
+    }
+    for (size_t i = 0; i < checked->count && !step->keeps_read_locks; i++) {
+        release_read_locks(shard, &checked->parts[i]);
+    }
+}
+
+/* DONE lets the transaction's node close the id, so a leader that has nothing must prove that it is not deposed. It
+ * then has a receipt that refuses the id, and no commit. */
+static void take_outcome(struct shard *shard, const struct checked_step *checked, enum outcome outcome,
+                         const struct origin *origin) {
+    struct step_answer *answer = answer_new(shard, origin, checked->count);
+    answer->outcome = outcome;
+    for (size_t i = 0; i < checked->count; i++) {
+        struct leader *leader = checked->parts[i].leader;
+        (checked->step.kind == STEP_COMMIT ? prepared_commit : prepared_abort)(shard, leader, checked->step.id);
+        if (checked->step.kind == STEP_COMMIT && prepared_status(shard, leader, checked->step.id) == STATUS_ABORTED) {
+            answer->outcome = OUTCOME_UNCHANGED;
+        }
+        leader_await_commit(shard, leader, next_waiter(answer));
     }
 }
 
 void participant_take_step(struct shard *shard, const struct operation *operation, const struct origin *origin) {
-    const struct partition partition = ring_partition_of_key(shard->ring, operation->key);
-    struct two_phase_message message;
-    if (!two_phase_message_decode(operation->value, &message) || message.step >= TWO_PHASE_COMMITTED) {
-        origin_answer_outcome(shard, origin, OUTCOME_REFUSED, MALFORMED_ERROR);
-    } else if (!leader_serves(shard, partition)) {
-        origin_answer_outcome(shard, origin, OUTCOME_UNCHANGED, "");
-    } else if (attempt_is_stale(&operation->attempt, leader_term(shard, partition))) {
-        const struct result refusal = result_stale_attempt(leader_term(shard, partition));
-        origin_answer(shard, origin, &refusal);
-    } else if (message.step == TWO_PHASE_RELEASE) {
-        const struct origin asker = *origin;
-        release_locks(shard, arena_copy(&shard->scratch, message.locks));
-        origin_answer_outcome(shard, &asker, OUTCOME_DONE, "");
-    } else if (message.step != TWO_PHASE_ABORT) {
-        prepare_or_commit(shard, &message, partition, operation, origin);
+    struct checked_step checked = {0};
+    if (!commit_step_decode(operation->value, &checked.step)) {
+        origin_answer_outcome(shard, origin, OUTCOME_REFUSED, "ERR internal error: the commit message is malformed");
+        return;
+    }
+    const struct result result = check_parts(shard, &checked);
+    if (is_outcome(&checked.step) && checked.count > 0) {
+        take_outcome(shard, &checked, result.outcome, origin);
+    } else if (result.outcome == OUTCOME_DONE) {
+        take_parts(shard, &checked, origin);
     } else {
-        struct intent *prepared = find_intent(leader_find(shard, partition), INTENT_PREPARED, message.transaction);
-        const struct origin asker = *origin;
-        if (prepared != NULL) {
-            intent_drop(shard, prepared);
-        }
-        origin_answer_outcome(shard, &asker, OUTCOME_DONE, "");
+        origin_answer(shard, origin, &result);
     }
-}
-
-void participants_figures(const struct shard *shard, const struct figure_list *list) {
-    const struct list *all = &shard->intents->all;
-    uint64_t stuck = 0;
-    LIST_FOR_EACH (const struct intent, intent, all, all) {
-        const bool is_old = shard_now(shard).ns >= instant_after_ms(intent->since, STUCK_TRANSACTION_MS).ns;
-        stuck += intent->body.kind == INTENT_PREPARED && is_old ? 1 : 0;
-    }
-    figure_level(list, VIEW("gramme_intents"), shard->intents->by_id.size);
-    figure_level(list, VIEW("gramme_stuck_transactions"), stuck);
-    figure_count(list, VIEW("gramme_prepared_transactions"), shard->participants->prepared);
-    figure_count(list, VIEW("gramme_linearizable_transactions"), shard->participants->commits);
-    figure_count(list, VIEW("gramme_outcome_queries"), shard->participants->recoveries);
 }

@@ -18,7 +18,7 @@
 #include "transactions/transaction_queue.h"
 #include "transactions/commit/transaction_receipts.h"
 #include "transactions/execution/transfer.h"
-#include "transactions/commit/two_phase.h"
+#include "transactions/commit/one_round.h"
 #include "wire/limit_errors.h"
 #include "transactions/lock_leases.h"
 #include "links/lane.h"
@@ -179,6 +179,7 @@ void transaction_commit_note_lock(struct transaction_key *key, const struct held
     key->commit = (struct key_commit){
         .obstacle = obstacle <= WRITE_OBSTACLE_BUDGET ? (enum write_obstacle)obstacle : WRITE_OBSTACLE_NONE,
         .locked_at = held->stamp.time,
+        .holder_shard = held->holder_shard,
         .judged_at = {result->judged_at_ms},
     };
     struct transaction *transaction = key->transaction;
@@ -310,7 +311,7 @@ bool transaction_commit_prepare_key(struct shard *shard, struct transaction_key 
     flush_sum_carried(shard, last);
     note_obstacle(shard, key, before, &after->object);
     if (transaction->is_linearizable) {
-        two_phase_prepare_key(shard, key, after, delta.object);
+        one_round_prepare_key(shard, key, after, delta.object);
         return true;
     }
     note_renewal(transaction, before, &after->object);
@@ -545,14 +546,13 @@ void transaction_commit_begin(struct shard *shard, struct transaction *transacti
 
 /* Messages are published only once the commit is certain. */
 static enum commit_state advance_linearizable(struct shard *shard, struct transaction *transaction) {
-    const enum commit_state state = two_phase_advance(shard, transaction);
+    const enum commit_state state = one_round_advance(shard, transaction);
     if (state == COMMIT_DONE && transaction->published.size > 0) {
-        transaction->commit.has_published = true;
         send_messages(shard, transaction);
         return COMMIT_UNDER_WAY;
     }
-    if (state == COMMIT_DONE && transaction->commit.has_published) {
-        two_phase_release(shard, transaction);
+    if (state == COMMIT_DONE) {
+        one_round_finish(shard, transaction);
     }
     return state;
 }
@@ -596,7 +596,7 @@ static void take_batch_answer(struct shard *shard, struct transaction *transacti
 void transaction_commit_answered(struct shard *shard, struct transaction_key *first, const struct result *result) {
     struct transaction *transaction = first->transaction;
     if (transaction->is_linearizable) {
-        two_phase_answered(shard, transaction, result);
+        one_round_answered(shard, transaction, result);
     } else if (transaction->commit.stage == STAGE_BATCH) {
         take_batch_answer(shard, transaction, result);
     } else if (transaction->commit.stage == STAGE_PROPOSING && result->outcome == OUTCOME_NOREPLICAS) {

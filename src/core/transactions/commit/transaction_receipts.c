@@ -17,17 +17,16 @@ const struct operation *transaction_attempted_operation(const struct transaction
     if (!transaction_is_shared(&transaction->operation)) {
         return attempt_exists(&transaction->operation.attempt) ? &transaction->operation : NULL;
     }
-    const struct operation *lowest = NULL;
     LIST_FOR_EACH (const struct group_member, member, link, &transaction->operation.transaction.group->members) {
-        if (needs_receipt(member) && (lowest == NULL || member->operation.attempt.term < lowest->attempt.term)) {
-            lowest = &member->operation;
+        if (needs_receipt(member)) {
+            return &member->operation;
         }
     }
-    return lowest;
+    return NULL;
 }
 
 /* The first receipt has the events and messages of the whole group. */
-static void add_receipt(struct shard *shard, const struct transaction *transaction, struct attempt_id id,
+static void add_receipt(struct shard *shard, const struct transaction *transaction, const struct attempt *attempt,
                         struct view reply) {
     struct receipt_body body = {.result = {.outcome = OUTCOME_DONE,
                                            .object = reply,
@@ -38,7 +37,7 @@ static void add_receipt(struct shard *shard, const struct transaction *transacti
         body.messages = blob_view(&transaction->published);
     }
     /* Only this node can wait until the other regions have the keys that were left unchanged (no_op_keys.h). */
-    receipt_add(&shard->attempts->receipts, &shard->attempts->field, id,
+    receipt_add(&shard->attempts->receipts, &shard->attempts->field, attempt,
                 transaction->unconfirmed == NULL ? &body : NULL);
 }
 
@@ -49,11 +48,11 @@ struct view transaction_receipts(struct shard *shard, const struct transaction *
         LIST_FOR_EACH (const struct group_member, member, link, &transaction->operation.transaction.group->members) {
             const struct view reply = read_sized(&replies);
             if (needs_receipt(member)) {
-                add_receipt(shard, transaction, member->operation.attempt.id, reply);
+                add_receipt(shard, transaction, &member->operation.attempt, reply);
             }
         }
     } else if (attempt_exists(&transaction->operation.attempt)) {
-        add_receipt(shard, transaction, transaction->operation.attempt.id, blob_view(&transaction->reply));
+        add_receipt(shard, transaction, &transaction->operation.attempt, blob_view(&transaction->reply));
     }
     return buffer_view(&shard->attempts->receipts);
 }

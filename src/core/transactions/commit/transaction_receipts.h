@@ -6,7 +6,7 @@
 
 #include "transactions/transaction_keys.h"
 
-/* Of the operations in the latest run that need a receipt, the one with the lowest term. NULL if there is none. */
+/* The first operation in the latest run that needs a receipt, or NULL. */
 const struct operation *transaction_attempted_operation(const struct transaction *transaction);
 /* The result is valid until the next receipts are encoded. */
 struct view transaction_receipts(struct shard *shard, const struct transaction *transaction);

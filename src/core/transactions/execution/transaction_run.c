@@ -10,7 +10,7 @@
 #include "transactions/commit/transaction_commit.h"
 #include "transactions/execution/drafts.h"
 #include "transactions/execution/transfer.h"
-#include "transactions/commit/two_phase.h"
+#include "transactions/commit/one_round.h"
 #include "transactions/execution/own_copies.h"
 #include "coordinator/locks.h"
 #include "replica/collections/collection_work.h"
@@ -163,7 +163,7 @@ static struct used_key *use_key(struct transaction_run *run, struct transaction_
     choose_tree(run, used);
     execution_add_key(execution, &used->key);
     if (!is_rehearsal(run) && (was_flushed(shard, name, &object) ||
-                               (run->transaction->is_linearizable && !two_phase_use_key(shard, locked, &object)))) {
+                               (run->transaction->is_linearizable && !one_round_use_key(shard, locked, &object)))) {
         run->state = RUN_IS_OUTDATED;
     }
     return used;

@@ -1,0 +1,334 @@
+#include "consensus/log_store.h"
+
+#include "base/numbers.h"
+#include "replica/replica.h"
+#include "shared/shard_state.h"
+#include "upgrade/old_votes.h"
+#include "wire/vote_record.h"
+
+enum { LOADS_MAX = 64, CHECKPOINT_MS = 1000, CHECKPOINT_BYTES = 16 * 1024 * 1024, KEPT_BUFFER_BYTES = 256 * 1024 };
+/* Log records take at most this fraction of the free disk space. */
+enum { FREE_SPACE_DIVISOR = 32 };
+
+void log_store_init(struct shard *shard) {
+    shard->log_store = ARENA_ZEROED(&shard->permanent, struct log_store, 1);
+    list_init(&shard->log_store->outdated);
+    list_init(&shard->log_store->unstored);
+}
+
+void log_store_release(struct shard *shard) {
+    buffer_release(&shard->log_store->sections);
+    buffer_release(&shard->log_store->record);
+}
+
+/* ---- vote records ---- */
+
+static void mark_outdated(struct log_store *store, struct acceptor *acceptor) {
+    if (!list_node_linked(&acceptor->stored.outdated)) {
+        list_push_back(&store->outdated, &acceptor->stored.outdated);
+    }
+}
+
+static void mark_unstored(struct log_store *store, struct acceptor *acceptor) {
+    mark_outdated(store, acceptor);
+    if (!list_node_linked(&acceptor->stored.unstored)) {
+        list_push_back(&store->unstored, &acceptor->stored.unstored);
+    }
+}
+
+/* The incarnation is random, so a record that was removed and made again shares no generation with the old one. */
+static enum storage_status write_vote(struct shard *shard, struct acceptor *acceptor, enum durability durability,
+                                      uint64_t token) {
+    struct log_store *store = shard->log_store;
+    struct storage *storage = &shard->options.storage;
+    const uint64_t generation = shard->options.run + ++store->generations;
+    struct vote_key key;
+    buffer_clear(&store->record);
+    vote_record_write(&store->record, generation, &acceptor->promise, acceptor_image(shard, acceptor));
+    const enum storage_status status =
+        storage->write(storage->self, STORAGE_HINTS, storage_votes_of(acceptor->partition),
+                       vote_record_key(acceptor->partition, &key), buffer_view(&store->record), durability, token);
+    if (status != STORAGE_ERROR) {
+        acceptor->stored.generation = generation;
+        acceptor->stored.oldest_epoch = partition_log_oldest_epoch(&acceptor->log);
+        list_remove_if_linked(&acceptor->stored.outdated);
+        list_remove_if_linked(&acceptor->stored.unstored);
+    }
+    return status;
+}
+
+enum storage_status log_store_write_vote(struct shard *shard, struct acceptor *acceptor, uint64_t token) {
+    return write_vote(shard, acceptor, DURABILITY_SYNC, token);
+}
+
+/* ---- changes ---- */
+
+void log_store_ask_for_sync(struct shard *shard) {
+    shard->log_store->wants_sync = true;
+    acceptors_schedule(shard);
+}
+
+void log_store_add_changes(struct shard *shard, struct acceptor *acceptor, uint64_t index, struct view changes) {
+    ENSURE(changes.size > 0 && index < acceptor->log.head.index);
+    if (!list_node_linked(&acceptor->stored.unstored)) {
+        stored_section_add(&shard->log_store->sections, acceptor->partition,
+                           &(struct stored_section){acceptor->stored.generation, index, changes});
+    }
+    mark_outdated(shard->log_store, acceptor);
+    log_store_ask_for_sync(shard);
+}
+
+void log_store_add_whole(struct shard *shard, struct acceptor *acceptor) {
+    mark_unstored(shard->log_store, acceptor);
+    log_store_ask_for_sync(shard);
+}
+
+void log_store_note_retired(struct shard *shard, struct acceptor *acceptor) {
+    mark_outdated(shard->log_store, acceptor);
+}
+
+bool log_store_needs_flush(const struct shard *shard) {
+    return shard->log_store->wants_sync;
+}
+
+/* ---- log records ---- */
+
+/* Any slot that the last period has not used would stay on the disk for ever. */
+static void checkpoint(struct shard *shard) {
+    struct log_store *store = shard->log_store;
+    struct storage *storage = &shard->options.storage;
+    struct vote_key key;
+    for (struct list_node *node; (node = list_first(&store->outdated)) != NULL;) {
+        if (write_vote(shard, CONTAINER_OF(node, struct acceptor, stored.outdated), DURABILITY_NONE, 0) ==
+            STORAGE_ERROR) {
+            return;
+        }
+    }
+    const uint32_t kept_slots = load_disk_is_full(&shard->load) ? 0 : store->next_slot;
+    while (store->stored_slots > kept_slots &&
+           storage->remove(storage->self, STORAGE_HINTS, storage_votes_of((struct partition){0}),
+                           log_record_key(shard->options.shard_index, store->stored_slots - 1, &key), DURABILITY_NONE,
+                           0) != STORAGE_ERROR) {
+        store->stored_slots--;
+    }
+    store->next_slot = 0;
+    store->bytes = 0;
+    store->checkpoint_at = instant_after_ms(shard_now(shard), CHECKPOINT_MS);
+}
+
+static bool has_outgrown_period(const struct shard *shard) {
+    const struct disk_space *disk = &shard->load.disk;
+    const uint64_t share = disk->free_bytes / FREE_SPACE_DIVISOR / shard->options.shard_count;
+    return shard->log_store->bytes > (disk->total_bytes != 0 ? min_u64(share, CHECKPOINT_BYTES) : CHECKPOINT_BYTES);
+}
+
+static enum storage_status write_log_record(struct shard *shard, uint64_t token) {
+    struct log_store *store = shard->log_store;
+    struct storage *storage = &shard->options.storage;
+    struct vote_key key;
+    buffer_clear(&store->record);
+    write_u8(&store->record, LOG_RECORD_FORMAT);
+    write_bytes(&store->record, buffer_view(&store->sections));
+    const enum storage_status status =
+        storage->write(storage->self, STORAGE_HINTS, storage_votes_of((struct partition){0}),
+                       log_record_key(shard->options.shard_index, store->next_slot, &key), buffer_view(&store->record),
+                       DURABILITY_SYNC, token);
+    if (status != STORAGE_ERROR) {
+        store->next_slot++;
+        store->stored_slots = (uint32_t)max_u64(store->stored_slots, store->next_slot);
+        store->bytes += buffer_size(&store->record);
+    }
+    return status;
+}
+
+/* The sections that storage has refused would leave a gap, so their logs need new vote records. */
+enum storage_status log_store_flush(struct shard *shard, uint64_t token, size_t *ret_bytes) {
+    struct log_store *store = shard->log_store;
+    enum storage_status status = STORAGE_FOUND;
+    *ret_bytes = buffer_size(&store->sections);
+    for (struct list_node *node; status != STORAGE_ERROR && (node = list_first(&store->unstored)) != NULL;) {
+        status = write_vote(shard, CONTAINER_OF(node, struct acceptor, stored.unstored), DURABILITY_NONE, 0);
+        *ret_bytes += buffer_size(&store->record);
+    }
+    status = status != STORAGE_ERROR ? write_log_record(shard, token) : status;
+    store->wants_sync = false;
+    store->is_stalled = status == STORAGE_ERROR;
+    buffer_clear(&store->sections);
+    if (store->is_stalled) {
+        LIST_FOR_EACH (struct acceptor, acceptor, stored.outdated, &store->outdated) {
+            mark_unstored(store, acceptor);
+        }
+    } else if (has_outgrown_period(shard)) {
+        checkpoint(shard);
+    }
+    return status;
+}
+
+/* ---- loading ---- */
+
+/* Returns false if a section is missing or malformed. */
+static bool replay(struct shard *shard, struct acceptor *acceptor, struct view sections) {
+    struct reader reader = reader_of(sections);
+    while (reader_left(&reader) > 0) {
+        struct stored_section section;
+        if (!stored_section_decode(read_sized(&reader), &section)) {
+            return false;
+        }
+        if (section.generation != acceptor->stored.generation) {
+            continue;
+        }
+        struct reader changes = reader_of(section.changes);
+        reader_require(&changes, section.index == acceptor->log.head.index);
+        while (!changes.failed && reader_left(&changes) > 0) {
+            reader_require(&changes, acceptor_apply(shard, acceptor, read_sized(&changes)));
+        }
+        if (changes.failed) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* A start has synced the store, so all that it reads is durable. */
+static bool take_record(struct shard *shard, struct acceptor *acceptor, struct view bytes) {
+    struct vote_record record;
+    const bool is_old = old_vote_record_convert(&bytes, &shard->scratch);
+    if (!vote_record_decode(bytes, &record)) {
+        return false;
+    }
+    acceptor->promise = record.promise;
+    acceptor->stored.generation = record.generation;
+    acceptor_replace_log(shard, acceptor, &record.image);
+    const bool is_whole = replay(shard, acceptor, record.sections);
+    acceptor->following.durable = acceptor->log.head.index;
+    if (is_old) {
+        log_store_add_whole(shard, acceptor);
+    } else if (record.sections.size > 0) {
+        mark_outdated(shard->log_store, acceptor);
+    }
+    return is_whole;
+}
+
+static void set_state(struct acceptors *acceptors, struct acceptor *acceptor, enum acceptor_state state) {
+    acceptors->wanted -= acceptor->state == ACCEPTOR_WANTED ? 1 : 0;
+    acceptors->loading -= acceptor->state == ACCEPTOR_LOADING ? 1 : 0;
+    acceptor->state = state;
+    acceptors->wanted += state == ACCEPTOR_WANTED ? 1 : 0;
+    acceptors->loading += state == ACCEPTOR_LOADING ? 1 : 0;
+}
+
+static parked_handler on_read;
+
+static void load(struct shard *shard, struct acceptor *acceptor) {
+    struct storage *storage = &shard->options.storage;
+    struct vote_key memory;
+    const struct view key = vote_record_key(acceptor->partition, &memory);
+    struct view record;
+    const enum storage_status status =
+        storage->read(storage->self, STORAGE_HINTS, storage_votes_of(acceptor->partition), key, &record);
+    if (status == STORAGE_PENDING) {
+        replica_park(shard, key, on_read, acceptor->partition.value);
+    } else if (status == STORAGE_DAMAGED || (status == STORAGE_FOUND && !take_record(shard, acceptor, record))) {
+        shard->replica->damaged++;
+        replica_lost(shard, acceptor->partition);
+        log_store_add_whole(shard, acceptor);
+    }
+    set_state(shard->acceptors, acceptor,
+              status == STORAGE_PENDING ? ACCEPTOR_LOADING
+              : status == STORAGE_ERROR ? ACCEPTOR_WANTED
+                                        : ACCEPTOR_READY);
+}
+
+static void load_some(struct shard *shard) {
+    struct acceptors *acceptors = shard->acceptors;
+    for (uint32_t i = 0;
+         i < ring_partition_count(shard->ring) && acceptors->wanted > 0 && acceptors->loading < LOADS_MAX; i++) {
+        if (acceptors->of[i].state == ACCEPTOR_WANTED) {
+            load(shard, &acceptors->of[i]);
+        }
+    }
+}
+
+/* A record that could not be read waits for the next tick. */
+static void on_read(struct shard *shard, const struct parked *parked) {
+    struct acceptor *acceptor = &shard->acceptors->of[parked->id];
+    if (acceptor->state == ACCEPTOR_LOADING) {
+        load(shard, acceptor);
+    }
+    if (acceptor->state == ACCEPTOR_READY && shard->acceptors->loading == 0) {
+        load_some(shard);
+    }
+}
+
+/* ---- the shard ---- */
+
+static void drop(struct shard *shard, struct acceptor *acceptor) {
+    struct storage *storage = &shard->options.storage;
+    struct vote_key key;
+    acceptor_replace_log(shard, acceptor, &(struct log_image){0});
+    set_state(shard->acceptors, acceptor, ACCEPTOR_UNUSED);
+    acceptor->promise = (struct term){0};
+    acceptor->stored.oldest_epoch = UINT64_MAX;
+    list_remove_if_linked(&acceptor->stored.outdated);
+    list_remove_if_linked(&acceptor->stored.unstored);
+    list_remove_if_linked(&acceptor->mergeable);
+    list_remove_if_linked(&acceptor->unreported);
+    (void)storage->remove(storage->self, STORAGE_HINTS, storage_votes_of(acceptor->partition),
+                          vote_record_key(acceptor->partition, &key), DURABILITY_INTERVAL, 0);
+}
+
+static void allocate_acceptors(struct shard *shard) {
+    struct acceptors *acceptors = shard->acceptors;
+    acceptors->of = ARENA_ZEROED(&shard->permanent, struct acceptor, ring_partition_count(shard->ring));
+    for (uint32_t i = 0; i < ring_partition_count(shard->ring); i++) {
+        struct acceptor *acceptor = &acceptors->of[i];
+        acceptor->partition.value = (uint16_t)i;
+        acceptor->stored.oldest_epoch = UINT64_MAX;
+        partition_log_init(&acceptor->log, &acceptors->memory, acceptor->partition);
+    }
+}
+
+void log_store_adopt(struct shard *shard) {
+    struct acceptors *acceptors = shard->acceptors;
+    if (acceptors->of == NULL && shard->has_leaders) {
+        allocate_acceptors(shard);
+    }
+    for (uint32_t i = 0; acceptors->of != NULL && i < ring_partition_count(shard->ring); i++) {
+        struct acceptor *acceptor = &acceptors->of[i];
+        const enum replica_role role = replica_role(shard, acceptor->partition);
+        const bool is_needed = role == ROLE_HOLDER || role == ROLE_FORMER;
+        if (is_needed && acceptor->state == ACCEPTOR_UNUSED) {
+            set_state(acceptors, acceptor, ACCEPTOR_WANTED);
+        } else if (!is_needed && acceptor->state != ACCEPTOR_UNUSED) {
+            drop(shard, acceptor);
+        }
+    }
+}
+
+void log_store_tick(struct shard *shard) {
+    struct log_store *store = shard->log_store;
+    if (ring_phase(shard->ring) == RING_SETTLING) {
+        log_store_adopt(shard);
+    }
+    load_some(shard);
+    if (store->is_stalled) {
+        log_store_ask_for_sync(shard);
+    } else if (shard_now(shard).ns >= store->checkpoint_at.ns) {
+        checkpoint(shard);
+    }
+    buffer_clear(&store->record);
+    buffer_shrink(&store->record, KEPT_BUFFER_BYTES);
+    buffer_shrink(&store->sections, KEPT_BUFFER_BYTES);
+}
+
+uint64_t log_store_oldest_epoch(const struct shard *shard) {
+    const struct acceptors *acceptors = shard->acceptors;
+    uint64_t oldest = acceptors->wanted + acceptors->loading > 0 ? 0 : UINT64_MAX;
+    LIST_FOR_EACH (const struct acceptor, acceptor, open, &acceptors->open) {
+        oldest = min_u64(oldest, acceptor->stored.oldest_epoch);
+    }
+    LIST_FOR_EACH (const struct acceptor, acceptor, stored.outdated, &shard->log_store->outdated) {
+        oldest = min_u64(oldest, acceptor->stored.oldest_epoch);
+    }
+    return oldest;
+}

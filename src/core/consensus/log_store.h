@@ -1,0 +1,55 @@
+/* Stores the promises and logs of a shard's partitions (acceptor.h). wire/vote_record.h has the formats.
+ *
+ * The changes of a turn, for all partitions, are one *log record*, and so cost one write and one fsync. A *checkpoint*
+ * stores each changed log in its partition's *vote record*. The log records are then outdated, and their names are
+ * used again. Storage makes writes durable in order, so no log record is replaced before the checkpoint is durable.
+ *
+ * Invariants:
+ * - Unless an acceptor is `unstored`, its vote record and the sections with that record's generation make up its log.
+ * - No garbage-collection epoch passes while the disk may have an entry from before it, because any log may be
+ *   inherited. */
+#ifndef GRAMME_CORE_CONSENSUS_LOG_STORE_H
+#define GRAMME_CORE_CONSENSUS_LOG_STORE_H
+
+#include "consensus/acceptor.h"
+#include "shared/completions.h"
+
+struct log_store {
+    struct list outdated;
+    struct list unstored;
+    struct buffer sections; /* of the next log record */
+    struct buffer record;
+    uint64_t generations;
+    uint32_t next_slot;
+    uint32_t stored_slots;
+    size_t bytes; /* of the log records since the last checkpoint */
+    struct instant checkpoint_at;
+    bool wants_sync;
+    bool is_stalled; /* storage has refused a write, and no change is taken until it has all of them */
+};
+
+void log_store_init(struct shard *shard);
+void log_store_release(struct shard *shard);
+/* The shard's ring or its table of keyspaces has changed, or the shard is starting. */
+void log_store_adopt(struct shard *shard);
+/* Goes on loading, and makes a checkpoint if one is due. */
+void log_store_tick(struct shard *shard);
+/* The oldest epoch of an entry, or UINT64_MAX if there is none. It is 0 while records are being read. */
+uint64_t log_store_oldest_epoch(const struct shard *shard);
+
+/* The log has had these changes after that index. This and the next two take effect with log_store_flush(). */
+void log_store_add_changes(struct shard *shard, struct acceptor *acceptor, uint64_t index, struct view changes);
+/* The promise has changed, or the log was replaced. */
+void log_store_add_whole(struct shard *shard, struct acceptor *acceptor);
+/* Asks for a flush even if no log has changed, because that makes earlier merges durable. */
+void log_store_ask_for_sync(struct shard *shard);
+/* The log has retired entries, which the next checkpoint removes from the disk. */
+void log_store_note_retired(struct shard *shard, struct acceptor *acceptor);
+
+bool log_store_needs_flush(const struct shard *shard);
+/* Writes all that was added, with an fsync. It answers like a write of `struct storage`. */
+enum storage_status log_store_flush(struct shard *shard, uint64_t token, size_t *ret_bytes);
+/* Writes the vote record now, with an fsync. It answers likewise. */
+enum storage_status log_store_write_vote(struct shard *shard, struct acceptor *acceptor, uint64_t token);
+
+#endif

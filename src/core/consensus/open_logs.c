@@ -1,0 +1,83 @@
+#include "consensus/open_logs.h"
+
+#include "consensus/terms.h"
+#include "links/lane.h"
+#include "ring/regional_key.h"
+#include "shared/shard_state.h"
+
+static const struct partition_log *log_of(const struct shard *shard, struct partition partition) {
+    return &shard->acceptors->of[partition.value].log;
+}
+
+struct partition *open_logs_find(struct shard *shard, size_t *ret_count) {
+    struct partition *partitions = NULL;
+    size_t count = 0;
+    LIST_FOR_EACH (const struct acceptor, acceptor, open, &shard->acceptors->open) {
+        partitions = arena_grow(&shard->scratch, partitions, count, sizeof(*partitions));
+        partitions[count++] = acceptor->partition;
+    }
+    *ret_count = count;
+    return partitions;
+}
+
+bool open_log_is_orphaned(const struct shard *shard, struct partition partition) {
+    const struct term *term = &log_of(shard, partition)->head.term;
+    struct member_index leader;
+    if (!ring_find_member(shard->ring, term->node, &leader)) {
+        return true;
+    }
+    return member_index_equal(leader, shard->self)
+               ? !leader_serves(shard, partition)
+               : !peer_is_alive(shard, leader) || shard->peers[leader.value].run != term->run;
+}
+
+bool open_log_has_transaction(const struct shard *shard, struct partition partition) {
+    for (const struct log_entry *entry = NULL; (entry = partition_log_next(log_of(shard, partition), entry)) != NULL;) {
+        if (entry->change.is_of_transaction) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool open_log_writes_key(const struct shard *shard, struct partition partition, struct view key) {
+    for (const struct log_entry *entry = NULL; (entry = partition_log_next(log_of(shard, partition), entry)) != NULL;) {
+        struct reader writes = reader_of(entry->change.writes);
+        for (struct log_write write; log_write_read(&writes, &write);) {
+            if (view_equal(write.key, key)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* Regional keys stay in their region. */
+static bool has_shipped_keys(const struct log_entry *entry) {
+    struct reader writes = reader_of(entry->change.writes);
+    for (struct log_write write; log_write_read(&writes, &write);) {
+        if (!key_is_regional(write.key)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Only a leader's merge ships a write. */
+struct instant open_logs_oldest_unshipped(const struct shard *shard) {
+    struct instant oldest = {0};
+    LIST_FOR_EACH (const struct acceptor, acceptor, open, &shard->acceptors->open) {
+        const bool is_orphaned = open_log_is_orphaned(shard, acceptor->partition);
+        if (!is_orphaned && !leader_serves(shard, acceptor->partition)) {
+            continue;
+        }
+        for (const struct log_entry *entry = NULL; (entry = partition_log_next(&acceptor->log, entry)) != NULL;) {
+            const struct instant added = is_orphaned || entry->is_inherited ? (struct instant){1} : entry->since;
+            if ((is_orphaned || !log_entry_is_merged(entry)) && (oldest.ns == 0 || added.ns < oldest.ns) &&
+                has_shipped_keys(entry)) {
+                oldest = added;
+            }
+        }
+    }
+    return oldest;
+}

@@ -1,0 +1,23 @@
+/* A replica's log is *open* while it has entries, whose writes the stores may still lack. Features that read the stores
+ * directly, such as listings, backups and shipping, must allow for that.
+ *
+ * Invariant: an acknowledged write is in the stores of a majority, or in the open logs of a majority. */
+#ifndef GRAMME_CORE_CONSENSUS_OPEN_LOGS_H
+#define GRAMME_CORE_CONSENSUS_OPEN_LOGS_H
+
+#include "base/codec.h"
+#include "ring/ring.h"
+
+struct shard;
+
+/* Returns the partitions of this shard's open logs, in the scratch arena. */
+struct partition *open_logs_find(struct shard *shard, size_t *ret_count);
+/* Whether the log's leader may have gone, so that not even one store is sure to have its committed writes. */
+bool open_log_is_orphaned(const struct shard *shard, struct partition partition);
+/* Whether it has an entry of a transaction, whose other partitions may be ahead of this one. */
+bool open_log_has_transaction(const struct shard *shard, struct partition partition);
+bool open_log_writes_key(const struct shard *shard, struct partition partition, struct view key);
+/* Since when a write may have been acknowledged that other regions need, and that is not being shipped. 0: none has. */
+struct instant open_logs_oldest_unshipped(const struct shard *shard);
+
+#endif

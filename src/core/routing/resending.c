@@ -1,0 +1,98 @@
+#include "routing/resending.h"
+
+#include "base/numbers.h"
+#include "coordinator/coordinator.h"
+#include "coordinator/rerouting.h"
+#include "links/progress.h"
+#include "routing/router.h"
+
+/* After a refusal that the next copy would probably get too. */
+enum { REFUSAL_PAUSE_MS = 100 };
+
+/* A first try that took longer than its deadline was given more time for long work, which does not count. */
+static bool renew_deadline(struct shard *shard, struct relay *relay) {
+    const uint64_t usual_ns = ((uint64_t)relay->operation.deadline_ms + relay->distance_ms) * NS_PER_MS;
+    const struct instant began = {max_u64(relay->began.ns + usual_ns, shard_now(shard).ns) - usual_ns};
+    const uint64_t pace_ms = progress_pace_ms(relay->bytes.size);
+    if (!relay_reaches_majority(shard, relay) ||
+        !rerouting_renew(shard, &relay->operation, began, rerouting_excess_distance_ms(shard, relay->distance_ms),
+                         pace_ms)) {
+        return false;
+    }
+    const struct instant renewed =
+        instant_after_ms(shard_now(shard), relay->operation.deadline_ms + pace_ms + relay->distance_ms);
+    relay->deadline.ns = max_u64(relay->deadline.ns, renewed.ns);
+    return true;
+}
+
+/* A replica that has let the deadline pass is asked last. */
+void resending_begin(struct shard *shard, struct relay *relay) {
+    const uint64_t late = relay_left_ms(shard, relay) == 0 ? relay->open : 0;
+    ENSURE(attempt_is_logged(&relay->attempt->attempt) && relay->inquiry == NULL);
+    relay_close(shard, relay, UINT64_MAX);
+    relay->attempt->attempt.is_repeated = true;
+    relay->is_uncertain = true;
+    shard->router->retried++;
+    (void)renew_deadline(shard, relay);
+    relay_start_over(shard, relay, late);
+}
+
+/* The answer waits for the deadline even without a majority, because an earlier copy can be applied until then. */
+void resending_wait(struct shard *shard, struct relay *relay, uint32_t pause_ms) {
+    ENSURE(relay_is_resending(relay) && relay->is_uncertain);
+    relay_close(shard, relay, UINT64_MAX);
+    if (relay_left_ms(shard, relay) > 0 || (!relay->met_refusal && renew_deadline(shard, relay))) {
+        relay_rest(shard, relay, (uint32_t)min_u64(pause_ms, relay_left_ms(shard, relay)));
+    } else {
+        relay_give_up(shard, relay);
+    }
+}
+
+void resending_take_result(struct shard *shard, struct relay *relay, const struct result *result) {
+    ENSURE(relay_is_resending(relay) && relay->open == 0);
+    if (result->is_logged && result->outcome != OUTCOME_INDOUBT) {
+        struct result reply = *result;
+        reply.is_logged = false;
+        relay_finish(shard, relay, &reply);
+    } else if (result->is_logged || result->horizon != 0) {
+        relay_give_up(shard, relay);
+    } else if (result->outcome == OUTCOME_INDOUBT) {
+        resending_begin(shard, relay);
+    } else if (result->outcome == OUTCOME_NOREPLICAS && !reason_is_of_attempt(result->reason)) {
+        relay_try(shard, relay);
+    } else {
+        relay->met_refusal = result->outcome == OUTCOME_REFUSED || result->reason == REASON_NO_RECEIPT;
+        resending_wait(shard, relay, REFUSAL_PAUSE_MS);
+    }
+}
+
+static void on_own_result(struct shard *shard, uint64_t id, const struct result *result) {
+    struct relay *relay = relay_find(shard, id);
+    if (relay != NULL) {
+        resending_take_result(shard, relay, result);
+    }
+}
+
+/* With a time limit for its version, the coordinator treats the operation like one that another node has sent. */
+void resending_try_here(struct shard *shard, struct relay *relay) {
+    static const struct requester requester = {.answer = on_own_result, .traits = REQUESTER_SERVES_CLIENT};
+    const struct origin origin = origin_of(&requester, relay->id);
+    struct operation operation = relay->operation;
+    ENSURE(relay_is_resending(relay) && relay->open == 0);
+    operation.attempt = relay->attempt->attempt;
+    operation.deadline_ms = operation.stamp_ms = (uint32_t)max_u64(relay_coordinator_deadline_ms(shard, relay), 1);
+    relay->tries++;
+    timers_schedule(&shard->timers, &relay->alarm.timer, relay->deadline);
+    coordinator_begin(shard, &operation, &origin, relay->partition);
+}
+
+/* The caller is ending the request, so the first copy is sent in a later step. */
+void resending_take_over(struct shard *shard, const struct operation *operation, const struct origin *origin,
+                         struct open_attempt *attempt) {
+    struct relay *relay = relay_new(shard, operation, origin, attempt->partition);
+    ENSURE(attempt_is_logged(&attempt->attempt));
+    relay->attempt = attempt;
+    relay->began = attempt->began;
+    relay->deadline = instant_after_ms(attempt->began, operation->deadline_ms);
+    timers_schedule(&shard->timers, &relay->alarm.timer, instant_after_ns(shard_now(shard), 1));
+}
