@@ -101,7 +101,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "Transactions in {{ $labels.job }} keep linearizable keys locked"
-          description: "The partition that decides them needs a majority. Bring back the members that 'gramme cluster status' misses."
+          description: "Each of their partitions needs a majority. Bring back the members that 'gramme cluster status' misses."
 
       # A few elections fail whenever a node stops or returns.
       - alert: GrammeElectionsFailing

@@ -352,7 +352,7 @@ static void stamp_write(const struct step *step) {
     }
 }
 
-/* Indexes and the stream multiply the items. A bucket's rows must fit into one intent of the core. */
+/* Indexes and the stream multiply the items. A bucket's rows must fit into one log entry of the core. */
 static enum bucket_status change_items(struct run *run) {
     enum { BUCKET_BYTES_MAX = 30 * 1024 * 1024 };
     struct execution *execution = run->call->execution;

@@ -6,7 +6,7 @@ enum {
     SMALL_INPUT_BYTES = SMALL_ARENA_BYTES / 16,
     /* The items, and the operations that carry them. */
     INPUT_COPIES = 2,
-    /* The program's changes, the tree nodes, the intent, the batch for the disk, and the messages to replicas. */
+    /* The program's changes, the tree nodes, the log entry, the batch for the disk, and the messages to replicas. */
     WRITE_COPIES = 10,
 };
 

@@ -8,7 +8,7 @@
 struct leadership {
     bool leads;       /* by its own account: an idle leader does not notice that it has been replaced */
     uint64_t term;    /* the counter of the greatest term that it has promised; 0: none */
-    uint64_t intents; /* in the list that it leads, or else in the last one that it has accepted */
+    uint64_t intents; /* the entries in its log */
 };
 
 void leadership_encode(struct buffer *buffer, const struct leadership *leadership);

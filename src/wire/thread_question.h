@@ -34,9 +34,9 @@ enum thread_question {
     THREAD_LIBRARY_WANTED, /* likewise */
     THREAD_COMMITS,        /* a commit_poll; the shard answers, not its front (queries/commit_polls.h) */
     THREAD_MASTER_NAME,    /* what a Sentinel client has asked for (front/sentinel_clients.h) */
-    THREAD_BARRIER, /* the shard answers, when the stores have the writes of its intent lists (queries/barriers.h) */
-    THREAD_LOADED_TEXTS, /* u32 page; the first shard answers with texts_write_page() */
-    THREAD_USAGE,        /* a report of front/usage/usage.h; only shards of the same node ask it */
+    THREAD_BARRIER,        /* the shard answers, when the stores have the writes of its logs (queries/barriers.h) */
+    THREAD_LOADED_TEXTS,   /* u32 page; the first shard answers with texts_write_page() */
+    THREAD_USAGE,          /* a report of front/usage/usage.h; only shards of the same node ask it */
     THREAD_HOT_KEYS_RESET,
     THREAD_REWRITE, /* CONFIG REWRITE; the first shard answers "+", or "-" and an error */
 };

@@ -2,7 +2,7 @@
  * all shards through these steps (everyone.h):
  *
  *      ANNOUNCES   they store a table in which the keyspace is *switching*, and its keys answer BUSY
- *      DRAINS      garbage-collection epochs pass, so no request, hint, redo record or intent of those keys is left
+ *      DRAINS      garbage-collection epochs pass, so no request, hint, redo record or log entry of those keys is left
  *      EQUALIZES   each replica gets all that the others have, and stores it durably (repair/equalizing.h)
  *      FINISHES    they store the final table
  *

@@ -31,7 +31,7 @@ static uint32_t count_partitions(const struct shard *shard, struct ring *ring, s
     return count;
 }
 
-/* During a move, a round also needs a majority of the other placement, which need not be in sync. */
+/* During a move, a leader also needs a majority of the other placement, which need not be in sync. */
 static bool is_unavailable(const struct shard *shard, const struct ring *home, struct partition partition,
                            const struct member_set *reachable) {
     const struct member_index *replicas = ring_preference(home, partition);

@@ -254,7 +254,7 @@ static enum storage_status load_same(struct shard *shard, const struct message_p
     return is_as_meant(shard, message->aim, key, ret_copy) ? STORAGE_FOUND : STORAGE_ABSENT;
 }
 
-/* A leader with a slow clock could still serve or renew a linearizable key whose expiry is after the list's time. */
+/* A leader with a slow clock could still serve or renew a linearizable key whose expiry is after the log's time. */
 static bool awaits_leaders_time(const struct shard *shard, const struct message_proof *message,
                                 const struct proof_key *key, const struct object *object) {
     const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, key->key);

@@ -2,8 +2,7 @@
  * log has the id answers from that receipt, and any other applies the write (coordinator/repeats.h).
  *
  *     one copy --it is lost, late or in doubt--> repeated --+--> a result that is in the log: answered
- *                                                  ^   |    +--> its id is behind the horizon, or its time is up:
- * INDOUBT
+ *                                                  ^   |    +--> behind the horizon, or out of time: INDOUBT
  *                                                  +---+ any other result
  *
  * Invariants:

@@ -9,6 +9,7 @@
  * - A read also goes to another replica.
  * - A plain SET goes to another replica when its lease has ended (relay_leases.h).
  * - Any other write is an attempt (relay_attempts.h). An inquiry finds its reply, or allows another attempt.
+ *   A write of a linearizable key is sent again with its id instead (resending.h).
  * - A write without an attempt, or whose inquiry fails, is in doubt. If its target is only silent, the reply waits for
  *   the deadline, so that the write cannot take effect after the client's next one.
  * - An operation on a linearizable key that no replica has taken is offered to all of them again, until one leads.

@@ -65,8 +65,8 @@ enum trace_kind {
     TRACE_EXPIRY_SET,    /* a coordinator is about to store an EXPIRE, which has no dot: key, object */
     /* Linearizable keys (consensus/leader.h). */
     TRACE_VOTED,    /* this replica has granted the peer's ELECT or ACCEPT, which may not be durable yet */
-    TRACE_AGREED,   /* a majority has accepted this leader's list */
-    TRACE_PREPARED, /* a leader has added the intent of a transaction */
+    TRACE_AGREED,   /* this leader's commit index has advanced */
+    TRACE_PREPARED, /* a leader has appended the entry of a transaction */
 };
 
 struct trace_record {

@@ -5,7 +5,7 @@
 #include "items/evaluate.h"
 #include "items/text.h"
 
-/* The items of one read must fit into a reply of the core, and those of one write into an intent, with their rows. */
+/* The items of one read must fit into a reply of the core, and those of one write into a log entry, with their rows. */
 enum { GETS_PER_READ = 16, BYTES_PER_WRITE = 1024 * 1024, SCHEMA_ATTEMPTS = 4 };
 enum { HALVES_OF_STALE_READ = 1, HALVES_OF_UNIT = 2, HALVES_IN_TRANSACTION = 4 };
 

@@ -6,7 +6,7 @@
  * time ignores it, so no client gets an error because of a backup. The backup finds out from the fingerprints.
  *
  * Invariant: if two reports of a shard have the same fingerprint and the first is not committing, then the shard has
- * not begun a commit, written a batch, kept a redo record, added the intent of a transaction or handed a hint off
+ * not begun a commit, written a batch, kept a redo record, appended a transaction's entry or handed a hint off
  * between them. */
 #ifndef GRAMME_CORE_TRANSACTIONS_COMMIT_COMMIT_PAUSE_H
 #define GRAMME_CORE_TRANSACTIONS_COMMIT_COMMIT_PAUSE_H

@@ -18,7 +18,7 @@
  * A transaction's messages are published while it still has its locks, so that they are in the order of the commits.
  * That must be after it is decided, so one that writes and publishes always has a record.
  *
- * Linearizable keys are committed by two_phase.h instead, even if nothing is written.
+ * Linearizable keys are committed by one_round.h instead, even if nothing is written.
  *
  * The transaction calls, in this order:
  *

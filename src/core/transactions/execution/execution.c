@@ -370,7 +370,7 @@ void execution_allow_transfer(struct execution *execution) {
     const bool is_here = execution->run.job.operation->transaction.in_steps;
     const struct keyspace *keyspace =
         keyspace_of_key(execution->shard->options.keyspaces, execution->run.job.operation->key);
-    /* An intent cannot hold a staged tree. */
+    /* A log entry cannot hold a staged tree. */
     execution->run.steps = keyspace_is_linearizable(keyspace) ? STEPS_NEVER : is_here ? STEPS_HERE : STEPS_ELSEWHERE;
 }
 
