@@ -2,6 +2,7 @@
 
 #include "store/metadata.h"
 #include "store/object_buffer.h"
+#include "wire/vote_record.h"
 
 struct salvage {
     const struct partition *partition; /* NULL: the damaged records are lost */
@@ -16,12 +17,14 @@ static bool delete_if_lost(void *self, struct view leaf_key, struct view sealed)
     uint64_t hash;
     struct view key;
     struct view record;
+    uint32_t slot;
     const bool is_place = object_place_read(leaf_key, &partition, &hash, &key);
     ENSURE(is_place);
     if (salvage->partition != NULL ? storage_keys_of(partition).value == salvage->partition->value
                                    : !seal_open(sealed, hash, &record)) {
         leaf_batch_delete(&salvage->changes, salvage->family, leaf_key);
         (void)partition_set_add(&salvage->loss.damaged, storage_keys_of(partition));
+        salvage->loss.is_total |= storage_holds_votes(partition) && log_record_key_decode(key, &slot);
     }
     return true;
 }

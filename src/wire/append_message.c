@@ -1,5 +1,7 @@
 #include "wire/append_message.h"
 
+#include "wire/log_format.h"
+
 enum { KIND_MASK = 0x3, ROOT_SHIFT = 2, ROOT_MASK = 0x3, IS_IN_SYNC = 1 << 4 };
 
 void append_section_add(struct buffer *buffer, const struct append_section *section) {
@@ -34,7 +36,8 @@ bool append_section_read(struct reader *sections, struct append_section *ret_sec
         section.root = read_digest(sections);
     }
     section.payload = read_sized(sections);
-    reader_require(sections, section.flags < 2 * APPEND_HAS_ROOT && section.term > 0 && section.index <= INT64_MAX &&
+    reader_require(sections, section.flags < 2 * APPEND_HAS_ROOT && section.term > 0 &&
+                                 section.term <= LOG_COUNTER_MAX && section.index <= LOG_COUNTER_MAX &&
                                  unretired <= section.commit);
     *ret_section = section;
     return !sections->failed;

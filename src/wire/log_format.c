@@ -22,6 +22,7 @@ struct term term_read(struct reader *reader) {
     struct term term = {.counter = read_varint(reader)};
     read_into(reader, term.node.bytes, sizeof(term.node.bytes));
     term.run = read_u64(reader);
+    reader_require(reader, term.counter <= LOG_COUNTER_MAX);
     return term;
 }
 
@@ -144,7 +145,7 @@ static struct log_head head_read(struct reader *reader) {
     head.latest.value = read_u64(reader);
     head.floor = read_varint(reader);
     const uint8_t count = read_u8(reader);
-    reader_require(reader, head.index <= INT64_MAX && head.floor <= ATTEMPT_NUMBER_MAX && count <= REWINDS_MAX);
+    reader_require(reader, head.index <= LOG_COUNTER_MAX && head.floor <= ATTEMPT_NUMBER_MAX && count <= REWINDS_MAX);
     for (; !reader->failed && head.rewind_count < count; head.rewind_count++) {
         head.rewinds[head.rewind_count].from.ms = read_varint(reader);
         head.rewinds[head.rewind_count].written_until.value = read_u64(reader);

@@ -9,6 +9,9 @@
 
 /* ---- terms ---- */
 
+/* Decoders refuse a greater term or index, so that counting on from one cannot overflow. */
+#define LOG_COUNTER_MAX (UINT64_C(1) << 62)
+
 /* All zeros is less than every term of a leader. */
 struct term {
     uint64_t counter;

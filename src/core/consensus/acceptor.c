@@ -69,7 +69,7 @@ void acceptor_replace_log(struct shard *shard, struct acceptor *acceptor, const 
 
 bool acceptor_apply(struct shard *shard, struct acceptor *acceptor, struct view bytes) {
     struct log_change change;
-    if (!log_change_decode(bytes, &change) || acceptor->log.head.index == INT64_MAX) {
+    if (!log_change_decode(bytes, &change)) {
         return false;
     }
     partition_log_apply(&acceptor->log, &change, bytes, shard_now(shard));

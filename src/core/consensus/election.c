@@ -109,7 +109,7 @@ static void open_term(struct shard *shard, struct leader *leader) {
     leader->round.id = 0;
     timers_cancel(&shard->timers, &leader->round.alarm.timer);
     if (!pre_vote_may_stand(shard, leader->partition) || term_compare(&head.term, &leader->term) >= 0 ||
-        head.index == INT64_MAX) {
+        head.index >= LOG_COUNTER_MAX) {
         term_end(shard, leader);
         return;
     }
@@ -189,7 +189,7 @@ static void ask_later_leader_to_resign(struct shard *shard, struct leader *leade
 static void take_vote(struct shard *shard, struct leader *leader, uint32_t place, const struct vote *vote) {
     struct ballot_round *round = &leader->round;
     if (vote->has_promise) {
-        leader->greatest_counter = max_u64(leader->greatest_counter, min_u64(vote->promise.counter, INT64_MAX));
+        leader->greatest_counter = max_u64(leader->greatest_counter, vote->promise.counter);
     }
     if (vote->kind == VOTE_OUTDATED) {
         term_end(shard, leader);

@@ -49,7 +49,7 @@ static bool take_changes(struct shard *shard, struct acceptor *acceptor, const s
     const uint64_t before = log->head.index;
     struct reader changes = reader_of(section->payload);
     if (term_compare(&log->head.term, term) != 0 || section->index > before ||
-        log->entry_bytes > (size_t)LOG_ENTRY_BYTES_MAX + LOG_CHANGE_BYTES_MAX) {
+        log->entry_bytes + section->payload.size > LOG_FOLLOWER_BYTES_MAX) {
         return false;
     }
     for (uint64_t index = section->index; index < before && reader_left(&changes) > 0; index++) {

@@ -314,7 +314,9 @@ static void take_root(struct shard *shard, struct leader *leader, uint32_t place
 static void take_positions(struct shard *shard, struct leader *leader, uint32_t place, const struct ack_section *ack) {
     struct voter_progress *progress = &leader->progress[place];
     progress->confirmed = max_u64(progress->confirmed, ack->probe);
-    progress->durable = max_u64(progress->durable, ack->durable);
+    if (leader->role != LEADER_OPENS || ack->durable == leader->sent_index) {
+        progress->durable = max_u64(progress->durable, ack->durable);
+    }
     progress->merged = max_u64(progress->merged, ack->merged);
     leader->abstaining &= ~voter_bit(place);
     if (!ack->is_in_sync) {
@@ -349,7 +351,7 @@ static void take_refusal(struct shard *shard, struct leader *leader, uint32_t pl
     progress->rests_until = instant_after_ms(shard_now(shard), RETRY_MS);
     leader->abstaining |= voter_bit(place);
     if (ack->kind == ACK_OUTDATED) {
-        leader->greatest_counter = max_u64(leader->greatest_counter, min_u64(ack->promise, INT64_MAX));
+        leader->greatest_counter = max_u64(leader->greatest_counter, min_u64(ack->promise, LOG_COUNTER_MAX));
         term_resign(shard, leader);
     }
 }

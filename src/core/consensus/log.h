@@ -16,7 +16,11 @@
 #include "consensus/log_receipts.h"
 
 /* A log is sent in one message, and stored in one record. */
-enum { LOG_CHANGE_BYTES_MAX = 32 * 1024 * 1024, LOG_ENTRY_BYTES_MAX = 48 * 1024 * 1024 };
+enum {
+    LOG_CHANGE_BYTES_MAX = 32 * 1024 * 1024,
+    LOG_ENTRY_BYTES_MAX = 48 * 1024 * 1024,
+    LOG_FOLLOWER_BYTES_MAX = 64 * 1024 * 1024, /* a follower retires its entries later than the leader */
+};
 
 /* How far this replica is with an entry's writes (merging.h). */
 struct entry_merge {

@@ -50,6 +50,7 @@ static enum storage_status write_vote(struct shard *shard, struct acceptor *acce
                        vote_record_key(acceptor->partition, &key), buffer_view(&store->record), durability, token);
     if (status != STORAGE_ERROR) {
         acceptor->stored.generation = generation;
+        acceptor->stored.entry_bytes = acceptor->log.entry_bytes;
         acceptor->stored.oldest_epoch = partition_log_oldest_epoch(&acceptor->log);
         list_remove_if_linked(&acceptor->stored.outdated);
         list_remove_if_linked(&acceptor->stored.unstored);
@@ -70,7 +71,10 @@ void log_store_ask_for_sync(struct shard *shard) {
 
 void log_store_add_changes(struct shard *shard, struct acceptor *acceptor, uint64_t index, struct view changes) {
     ENSURE(changes.size > 0 && index < acceptor->log.head.index);
-    if (!list_node_linked(&acceptor->stored.unstored)) {
+    acceptor->stored.entry_bytes += changes.size;
+    if (acceptor->stored.entry_bytes > LOG_FOLLOWER_BYTES_MAX) {
+        mark_unstored(shard->log_store, acceptor);
+    } else if (!list_node_linked(&acceptor->stored.unstored)) {
         stored_section_add(&shard->log_store->sections, acceptor->partition,
                            &(struct stored_section){acceptor->stored.generation, index, changes});
     }
@@ -201,6 +205,7 @@ static bool take_record(struct shard *shard, struct acceptor *acceptor, struct v
     acceptor_replace_log(shard, acceptor, &record.image);
     const bool is_whole = replay(shard, acceptor, record.sections);
     acceptor->following.durable = acceptor->log.head.index;
+    acceptor->stored.entry_bytes = acceptor->log.entry_bytes;
     if (is_old) {
         log_store_add_whole(shard, acceptor);
     } else if (record.sections.size > 0) {

@@ -139,11 +139,14 @@ uint64_t logs_receipt_lifetime_ms(const struct shard *shard) {
     return max_u64(RECEIPT_MS, (uint64_t)(DEADLINES_MOST + 2) * shard->options.deadline_ms);
 }
 
+static bool is_crowded(const struct shard *shard) {
+    return shard->acceptors->memory.receipt_bytes > shard->load.budget.receipt_bytes / 2;
+}
+
 /* Returns the latest id of the origin's first run of old receipts, or one with the number 0. */
 static struct attempt_id last_old_receipt(const struct shard *shard, const struct log_origin *origin) {
-    const bool is_crowded = shard->acceptors->memory.receipt_bytes > shard->load.budget.receipt_bytes / 2;
     const uint64_t lifetime_ms =
-        is_crowded ? 2 * (uint64_t)shard->options.deadline_ms : logs_receipt_lifetime_ms(shard);
+        is_crowded(shard) ? 2 * (uint64_t)shard->options.deadline_ms : logs_receipt_lifetime_ms(shard);
     struct attempt_id last = {0};
     LIST_FOR_EACH (const struct log_receipt, receipt, link, &origin->receipts) {
         if (receipt->pin.size == 0 && !shard_has_elapsed(shard, receipt->since, lifetime_ms)) {
@@ -167,13 +170,22 @@ static void forget_old_receipts(struct shard *shard, struct leader *leader) {
     }
 }
 
-static void tick_leaders(struct shard *shard) {
-    struct leaders *leaders = shard->leaders;
-    const bool sweeps = shard_now(shard).ns >= leaders->sweeps_at.ns;
+/* Only a leader drops receipts, so those of idle partitions could use up the budget of all others. */
+static void wake_idle_logs(struct shard *shard, void (*wake_leader)(struct shard *shard, struct partition partition)) {
+    for (uint32_t i = 0; i < ring_partition_count(shard->ring); i++) {
+        const struct acceptor *acceptor = &shard->acceptors->of[i];
+        if (acceptor->log.receipts.bytes > 0 && !leader_serves(shard, acceptor->partition) &&
+            (acceptor->served_at.ns == 0 ||
+             shard_has_elapsed(shard, acceptor->served_at, logs_receipt_lifetime_ms(shard)))) {
+            wake_leader(shard, acceptor->partition);
+        }
+    }
+}
+
+static void tick_leaders(struct shard *shard, bool sweeps) {
     const bool may_be_unfit = peer_is_impaired(shard, shard->self) || shard->log_store->is_stalled ||
                               ring_phase(shard->ring) == RING_SETTLING;
     struct leader *leader;
-    leaders->sweeps_at = sweeps ? instant_after_ms(shard_now(shard), SWEEP_MS) : leaders->sweeps_at;
     for (uint32_t i = 0; (sweeps || may_be_unfit) && (leader = terms_next(shard, &i)) != NULL;) {
         if (may_be_unfit) {
             hand_over_if_unfit(shard, leader);
@@ -188,7 +200,7 @@ static void tick_leaders(struct shard *shard) {
 static void tick_open_logs(struct shard *shard, void (*wake_leader)(struct shard *shard, struct partition partition)) {
     struct list *open = &shard->acceptors->open;
     LIST_FOR_EACH (struct acceptor, acceptor, open, open) {
-        if (merging_retry(shard, acceptor)) {
+        if (merging_retry(shard, acceptor) && leader_owns_log(leader_find(shard, acceptor->partition))) {
             leader_step_aside(shard, acceptor->partition);
         }
     }
@@ -205,7 +217,14 @@ void logs_tick(struct shard *shard, void (*wake_leader)(struct shard *shard, str
         return;
     }
     log_store_tick(shard);
-    tick_leaders(shard);
+    const bool sweeps = shard_now(shard).ns >= shard->leaders->sweeps_at.ns;
+    if (sweeps) {
+        shard->leaders->sweeps_at = instant_after_ms(shard_now(shard), SWEEP_MS);
+    }
+    if (sweeps && is_crowded(shard)) {
+        wake_idle_logs(shard, wake_leader);
+    }
+    tick_leaders(shard, sweeps);
     tick_open_logs(shard, wake_leader);
     expiry_time_tick(shard, wake_leader);
     if (!list_empty(&shard->acceptors->unreported)) {

@@ -272,8 +272,8 @@ static enum answer_status refusal_of(struct shard *shard, const struct source *s
     return deferred_hints_add(shard, source, put) ? ANSWER_DEFERRED : ANSWER_FAILED;
 }
 
-/* `is_admitted`: there is room for the group that it belongs to. */
-static void put_store(struct shard *shard, const struct source *source, const struct message_put *put,
+/* `is_admitted`: there is room for the group that it belongs to. Returns false if it has turned the put down. */
+static bool put_store(struct shard *shard, const struct source *source, const struct message_put *put,
                       struct copy *copy, const struct object *incoming, const struct collection_merge *merge,
                       bool is_admitted) {
     struct storage *storage = &shard->options.storage;
@@ -281,7 +281,7 @@ static void put_store(struct shard *shard, const struct source *source, const st
     bool changes = merge->is_changed;
     if (MUTANT(HINT_DROPPED) && (put->flags & PUT_HINT) != 0) {
         answer_put(shard, source, put->request, ANSWER_STORED, false, (struct view){0});
-        return;
+        return false;
     }
     const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, put->key);
     const bool grows = changes && !is_admitted && replica_merge_grows(copy, merge);
@@ -289,7 +289,7 @@ static void put_store(struct shard *shard, const struct source *source, const st
         !put_fits(shard, put, copy, &merged, is_admitted, &changes) || !context_fits(&merged.context)) {
         shard->replica->refusals++;
         turn_down(shard, source, put, refusal_of(shard, source, put));
-        return;
+        return false;
     }
     bool wants_answer = ((put->flags & PUT_REPAIR) == 0 || put->request != 0) && merge->progress != MERGE_BEHIND;
     struct view kept = {0};
@@ -326,6 +326,7 @@ static void put_store(struct shard *shard, const struct source *source, const st
     if (waiting != NULL && status != STORAGE_PENDING) {
         waiting_write_free(shard, waiting);
     }
+    return true;
 }
 
 void replica_catch_up_after(struct shard *shard, struct partition partition, struct view key, struct member_index from,
@@ -338,11 +339,11 @@ void replica_catch_up_after(struct shard *shard, struct partition partition, str
 }
 
 static void catch_up_after(struct shard *shard, const struct source *source, const struct message_put *put,
-                           const struct object *incoming, const struct collection_merge *merge) {
+                           const struct object *incoming, const struct collection_merge *merge, bool is_answered) {
     struct member_index from = source->lane != NULL ? source->lane->peer->member : shard->self;
     replica_catch_up_after(shard, put->partition, put->key, from, merge,
                            (put->flags & PUT_HANDOFF) != 0 ? CATCH_UP_FOR_HANDOFF : CATCH_UP_IN_BACKGROUND);
-    if (merge->progress == MERGE_BEHIND) {
+    if (merge->progress == MERGE_BEHIND && !is_answered) {
         bool is_header = incoming->collection != NULL && incoming->collection->form == PART_HEADER;
         answer_put(shard, source, put->request, is_header ? ANSWER_OTHER : ANSWER_FAILED, false, (struct view){0});
     }
@@ -440,15 +441,15 @@ static void take_put(struct shard *shard, const struct source *source, const str
         turn_down(shard, source, &put, ANSWER_DEFERRED);
     } else if (has_part) {
         shard->replica->puts++;
-        put_store(shard, source, &put, &copy, &incoming, &merge, is_admitted);
+        const bool is_stored = put_store(shard, source, &put, &copy, &incoming, &merge, is_admitted);
         if (!is_admitted && staging_named_by(&incoming) != 0) { /* a catch-up would copy the tree in parts */
             unsynced_batches_add(shard, shard->next_request++, &put.key, 1);
         }
-        catch_up_after(shard, source, &put, &incoming, &merge);
+        catch_up_after(shard, source, &put, &incoming, &merge, !is_stored);
     } else {
         shard->replica->puts++;
         merge.is_changed = replica_merged(shard, put.key, &copy, &incoming, &merge.object);
-        put_store(shard, source, &put, &copy, &incoming, &merge, is_admitted);
+        (void)put_store(shard, source, &put, &copy, &incoming, &merge, is_admitted);
     }
 }
 

@@ -73,8 +73,10 @@ static void check_barrier(struct shard *shard, struct pending_question *barrier)
         redirect(shard, barrier);
     } else if (has_writes_until(leader_log(leader), barrier->index)) {
         list_push_back(&shard->participants->barriers, &barrier->waiter.link);
-        timers_schedule(&shard->timers, &shard->participants->barrier_check.timer,
-                        instant_after_ms(shard_now(shard), BARRIER_CHECK_MS));
+        struct timer *timer = &shard->participants->barrier_check.timer;
+        if (!timer_is_scheduled(timer)) {
+            timers_schedule(&shard->timers, timer, instant_after_ms(shard_now(shard), BARRIER_CHECK_MS));
+        }
     } else {
         leader_await_confirmation(shard, leader, &barrier->waiter);
     }

@@ -139,7 +139,7 @@ static bool is_undecided(const struct transaction_commit *commit) {
     return commit->round == ROUND_SENT || commit->round == ROUND_ASKING;
 }
 
-/* An earlier copy of the forwarded request has committed, so this run's reply, events and messages do not count. */
+/* An earlier copy of the forwarded request has committed, so this run's reply, failure and messages do not count. */
 static void take_earlier_reply(struct shard *shard, struct transaction *transaction, struct view receipt) {
     const struct result reply = repeats_replay(shard, receipt);
     transaction->commit.has_earlier_reply = true;
@@ -147,9 +147,8 @@ static void take_earlier_reply(struct shard *shard, struct transaction *transact
     blob_give(&shard->blobs, &transaction->published);
     blob_give(&shard->blobs, &transaction->reply);
     transaction->reply = blob_copy(&shard->blobs, reply.object);
-    if (!outcome_is_good(reply.outcome)) {
-        transaction_take_failure(shard, transaction, &reply);
-    }
+    transaction_take_failure(shard, transaction,
+                             outcome_is_good(reply.outcome) ? &(struct result){.outcome = OUTCOME_DONE} : &reply);
 }
 
 static void take_refusal(struct shard *shard, struct transaction *transaction, const struct result *result) {
