@@ -10,10 +10,11 @@ enum { INTENT_WRITE = 1, INTENT_PREPARED = 2, INTENT_RECORD = 3, HAS_RECEIPTS = 
 
 /* Every replica derives the same id. */
 static struct attempt_id read_transaction(struct reader *reader, struct buffer *partitions) {
-    const uint16_t primary = read_u16(reader);
-    const uint64_t lock = htole64(read_varint(reader));
-    write_u16(partitions, primary);
-    return (struct attempt_id){hash64(view_of(&lock, sizeof(lock)), read_u64(reader) + primary), LIMIT_SHARDS};
+    const size_t start = reader->position;
+    write_u16(partitions, read_u16(reader));
+    (void)read_varint(reader);
+    (void)read_u64(reader);
+    return (struct attempt_id){hash64(view_slice(reader->bytes, start, reader->position - start), 0), LIMIT_SHARDS};
 }
 
 static void add_commit_record(struct buffer *image, struct attempt_id id, struct view partitions) {
