@@ -3,7 +3,7 @@
 
 # These have a BUDGET (budget.h), and the label `long`.
 set(GRAMME_LONG_TESTS
-    core/test_consensus core/test_gossip_rounds
+    core/test_consensus core/test_gossip_rounds core/test_partition_log
     orset/test_costs orset/test_expiries
     ring/test_moves ring/test_replicas ring/test_ring ring/test_ring_changes ring/test_ring_history
     rocksdb/test_journal_power rocksdb/test_kill rocksdb/test_table_damage

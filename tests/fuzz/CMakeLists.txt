@@ -73,6 +73,9 @@ foreach(source ${sources})
         target_sources(${target} PRIVATE ${CMAKE_SOURCE_DIR}/tests/unit/api/tiny_cluster.c)
         target_link_libraries(${target} PRIVATE simulated_disk)
     endif()
+    if(name STREQUAL logs)
+        target_link_libraries(${target} PRIVATE simulated_disk)
+    endif()
     if(name STREQUAL journal)
         target_sources(${target} PRIVATE ${CMAKE_SOURCE_DIR}/src/rocksdb/generation.c
                                          ${CMAKE_SOURCE_DIR}/src/rocksdb/journal_correction.c

@@ -13,7 +13,7 @@ static void check_body(struct view bytes) {
     if (bytes.size > RECEIPT_BYTES_MAX || !receipt_body_decode(bytes, &body)) {
         return;
     }
-    receipt_add(&receipts, &scratch, (struct attempt_id){1, 1}, &body);
+    receipt_add(&receipts, &scratch, &(struct attempt){.id = {1, 1}}, &body);
     struct reader reader = reader_of(buffer_view(&receipts));
     const bool is_valid = receipt_read(&reader, &receipt) && receipt_body_decode(receipt.body, &again);
     ENSURE(is_valid && view_equal(again.result.object, body.result.object) && view_equal(again.events, body.events));

@@ -1,8 +1,9 @@
-/* Arbitrary bytes as a ballot, a vote, an intent, a step of a two-phase commit, or a report of leadership. The first
- * byte says which. What decodes must stay the same when it is encoded again. */
+/* Arbitrary bytes as a ballot, a vote, the sections of an APPEND or an ACK, a step of a commit, a question to a leader,
+ * or a report of leadership. The first byte says which. What decodes must stay the same when it is encoded again. */
+#include "wire/append_message.h"
+#include "wire/commit_message.h"
 #include "wire/frame.h"
 #include "wire/leadership.h"
-#include "wire/two_phase_message.h"
 #include "wire/vote_message.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -39,34 +40,58 @@ static bool copy_vote(struct view bytes, struct buffer *copy) {
     return true;
 }
 
-static bool copy_intent(struct view bytes, struct buffer *copy) {
-    struct intent_body body;
-    struct intent_write write;
-    if (!intent_body_decode(bytes, &body)) {
-        return false;
+static bool copy_append(struct view bytes, struct buffer *copy) {
+    struct reader sections = reader_of(bytes);
+    for (struct append_section section; append_section_read(&sections, &section);) {
+        ENSURE(section.retired <= section.commit);
+        append_section_add(copy, &section);
     }
-    struct reader writes = reader_of(body.writes);
-    intent_body_begin(copy, &body);
-    while (intent_write_read(&writes, &write)) {
-        intent_write_add(copy, &write);
+    return reader_finished(&sections);
+}
+
+static bool copy_ack(struct view bytes, struct buffer *copy) {
+    struct reader sections = reader_of(bytes);
+    for (struct ack_section section; ack_section_read(&sections, &section);) {
+        ack_section_add(copy, &section);
     }
-    ENSURE(reader_finished(&writes));
-    return true;
+    return reader_finished(&sections);
+}
+
+static void copy_locks(struct view bytes, struct buffer *copy) {
+    struct reader locks = reader_of(bytes);
+    for (struct commit_lock lock; commit_lock_read(&locks, &lock);) {
+        ENSURE((lock.change.size == 0) == (commit_change_decode(lock.change).delta.size == 0));
+        commit_lock_add(copy, &lock);
+    }
+    ENSURE(reader_finished(&locks));
 }
 
 static bool copy_step(struct view bytes, struct buffer *copy) {
-    struct two_phase_message message;
-    struct two_phase_lock lock;
-    if (!two_phase_message_decode(bytes, &message)) {
+    struct commit_step step;
+    if (!commit_step_decode(bytes, &step)) {
         return false;
     }
-    struct reader locks = reader_of(message.locks);
-    two_phase_message_begin(copy, &message);
-    while (two_phase_lock_read(&locks, &lock)) {
-        ENSURE((lock.change.size == 0) == (two_phase_change_decode(lock.change).delta.size == 0));
-        two_phase_lock_add(copy, &lock);
+    ENSURE(step.lowest_open > 0 && step.lowest_open <= step.id.number && partition_list_count(step.partitions) > 0);
+    struct reader parts = reader_of(step.parts);
+    step.parts = (struct view){0};
+    commit_step_write(copy, &step);
+    for (struct commit_part part; commit_part_read(&parts, &part);) {
+        struct buffer locks = {0};
+        copy_locks(part.locks, &locks);
+        commit_part_add(copy, &(struct commit_part){part.partition, part.time, buffer_view(&locks)});
+        buffer_release(&locks);
     }
-    ENSURE(reader_finished(&locks));
+    ENSURE(reader_finished(&parts));
+    return true;
+}
+
+static bool copy_question(struct view bytes, struct buffer *copy) {
+    struct leader_question question;
+    ENSURE(commit_status_of(&(struct result){.outcome = OUTCOME_DONE, .object = bytes}) <= STATUS_UNKNOWN);
+    if (!leader_question_decode(bytes, &question)) {
+        return false;
+    }
+    leader_question_write(copy, &question);
     return true;
 }
 
@@ -80,8 +105,8 @@ static bool copy_leadership(struct view bytes, struct buffer *copy) {
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
-    static bool (*const copiers[])(struct view, struct buffer *) = {copy_ballot, copy_vote, copy_intent, copy_step,
-                                                                    copy_leadership};
+    static bool (*const copiers[])(struct view, struct buffer *) = {copy_ballot,     copy_vote, copy_append,  copy_step,
+                                                                    copy_leadership, copy_ack,  copy_question};
     struct buffer once = {0};
     struct buffer twice = {0};
     if (size == 0) {

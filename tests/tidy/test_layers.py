@@ -49,7 +49,8 @@ DEPENDS = {
     "members": ["links"],
     "queues": ["shared"],
     "regions": ["replica", "queues"],
-    "consensus": ["replica", "members"],
+    "upgrade": ["wire"],
+    "consensus": ["replica", "members", "upgrade"],
     "repair": ["regions", "consensus"],
     "admin": ["members", "http"],
     "apply": ["types"],
@@ -78,7 +79,8 @@ DEPENDS = {
 API = "core/api.h"  # a layer of its own, whose functions the core defines
 # The folders of src/core.
 ROOMS = ["shared", "links", "replica", "members", "admin", "repair", "queues", "regions", "apply", "coordinator",
-         "consensus", "handover", "failover", "routing", "queries", "transactions", "eviction", "expiry", "tracking"]
+         "consensus", "handover", "failover", "routing", "queries", "transactions", "eviction", "expiry", "tracking",
+         "upgrade"]
 # The coordinator's other headers expose its requests. Only the folders that extend the write path may include them.
 COORDINATOR_PUBLIC = {f"coordinator/{name}.h" for name in ("coordinator", "bundle", "node_reads",
                                                            "region_choice", "write_scope", "large_reads")}

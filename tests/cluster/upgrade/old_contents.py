@@ -16,7 +16,8 @@ LINEARIZABLE_PREFIX = "lin:"
 STREAM = {"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"}
 LIBRARY = "#!lua name=old\nredis.register_function('length', function(keys) return redis.call('LLEN', keys[1]) end)"
 FIRST_RELEASE_WITH = {"collections": (0, 3), "collected backups": (0, 3), "linearizable keys": (0, 4), "tables": (0, 4),
-                      "recovery": (0, 5), "commits in one step": (0, 5), "global tables": (0, 6), "archives": (0, 6)}
+                      "recovery": (0, 5), "commits in one step": (0, 5), "global tables": (0, 6), "archives": (0, 6),
+                      "rewinds": (0, 5)}
 
 
 def has(release, feature):

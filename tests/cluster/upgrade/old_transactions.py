@@ -3,9 +3,11 @@ one after another, so its keys must show exactly the acknowledged ones, or one m
 
 from harness import encode, replies
 from support.dynamodb_client import Client, canonical, index, item, values
-from upgrade.old_contents import STREAM, check_table, expect
+from upgrade.old_contents import LINEARIZABLE_PREFIX, STREAM, check_table, expect
 
 LARGE_FIELDS = 300
+# They have expired while the clocks were a day ahead, so only the rewinds of their partitions keep them from returning.
+REWOUND_KEYS = [f"{LINEARIZABLE_PREFIX}expired:{number}" for number in range(10)]
 
 
 class KeyWriter:
@@ -57,6 +59,31 @@ class KeyWriter:
             *((("MGET", *self.markers(number)), [value] * len(self.tags))
               for number, value in enumerate([*numbers, None], 1))])
         self.acknowledged = done
+
+
+class FreshKeyWriter:
+    """Each of its writes sets `width` new linearizable keys. With one key it is a SET, and no transaction."""
+
+    def __init__(self, name, width, acknowledged=0):
+        self.name, self.width, self.acknowledged = name, width, acknowledged
+
+    def markers(self, number):
+        return [f"{LINEARIZABLE_PREFIX}{self.name}:{number}:{position}".encode() for position in range(self.width)]
+
+    def commit_next(self, node):
+        number = self.acknowledged + 1
+        with node.connect() as connection:
+            connection.command("MSET" if self.width > 1 else "SET",
+                               *(word for key in self.markers(number) for word in (key, number)))
+        self.acknowledged = number
+
+    def check(self, node, outcome):
+        """`outcome` is that of the write in doubt: "committed", "aborted", or None if it may end either way."""
+        for number in range(1, self.acknowledged + 2):
+            found = [node.ask("GET", key) for key in self.markers(number)]
+            whole, absent = [b"%d" % number] * self.width, [None] * self.width
+            allowed = {"committed": [whole], "aborted": [absent], None: [whole, absent]}
+            assert found in allowed[outcome if number > self.acknowledged else "committed"], (self.name, number, found)
 
 
 class ItemWriter:

@@ -1,16 +1,19 @@
 """The folders that killed nodes of each release left behind open whole. write_old_data.py makes the archives."""
 
+import functools
 import sys
 
 from harness import run_each, wait_until
 from support.dynamodb_client import Client, canonical, item
 from upgrade.old_contents import (Carts, Contents, MissedWrites, Orders, check_table, has, logged_errors, scan,
                                   unpacked_cluster)
-from upgrade.old_transactions import LARGE_COMMITS, check_ledger, writer_from
+from upgrade.old_transactions import LARGE_COMMITS, REWOUND_KEYS, FreshKeyWriter, check_ledger, writer_from
 from upgrade.test_old_data import has_counted_hints, is_met, total
+from upgrade.wal_reader import LOG_FORMAT, Wal
 
 KILLED = ("0.3.0-killed.tar.xz", "0.4.0-killed.tar.xz", "0.5.0-killed.tar.xz", "0.5.0-to-0.6.0-killed.tar.xz",
           "0.6.0-killed.tar.xz")
+INTENTS = ("0.4.0-intents.tar.xz", "0.5.0-intents.tar.xz", "0.6.0-intents.tar.xz")
 LARGE = ("0.3.0-rename.tar.xz", "0.4.0-rename.tar.xz", "0.5.0-rename.tar.xz", "0.6.0-rename.tar.xz",
          "0.3.0-mset.tar.xz", "0.4.0-mset.tar.xz", "0.5.0-mset.tar.xz", "0.6.0-mset.tar.xz")
 REGIONS = ("0.3.0-regions.tar.xz", "0.4.0-regions.tar.xz", "0.5.0-regions.tar.xz", "0.6.0-regions.tar.xz")
@@ -50,6 +53,41 @@ def interrupted_commits_end_whole(name):
         wait_until(lambda: total(nodes, "gramme_intents") == 0, "no intent is left")
         wait_until(lambda: all(map(is_met, nodes)), "the replicas are equal")
         assert not logged_errors(cluster), logged_errors(cluster)
+
+
+def check_intents(cluster, facts):
+    cluster.start()
+    for fields, outcome in zip(facts["writers"], facts["outcomes"]):
+        writer = FreshKeyWriter(**fields)
+        writer.check(cluster.nodes[0], outcome)
+        writer.commit_next(cluster.nodes[1])  # on the keys that were in doubt, so none may stay locked
+        writer.check(cluster.nodes[2], "aborted")
+    assert cluster.nodes[0].ask("EXISTS", *REWOUND_KEYS) == 0
+    wait_until(lambda: total(cluster.nodes, "gramme_intents") == 0, "no entry is left")
+    wait_until(lambda: all(map(is_met, cluster.nodes)), "the replicas are equal")
+    assert not logged_errors(cluster), logged_errors(cluster)
+
+
+def intents_get_their_outcomes(name):
+    with unpacked_cluster(name) as (cluster, facts):
+        check_intents(cluster, facts)
+
+
+def intents_outlast_kills_of_this_build(name):
+    """The first node is killed alone, when it has converted its vote records. Then all are killed, when they have
+    begun to decide the transactions."""
+    with unpacked_cluster(name) as (cluster, facts):
+        first = cluster.nodes[0]
+        first.start()
+        wait_until(lambda: LOG_FORMAT in Wal(first).vote_formats, "vote records are converted")
+        first.kill()
+        cluster.start()
+        for fields in facts["writers"][::5]:
+            writer = FreshKeyWriter(**fields)
+            first.ask("GET", writer.markers(writer.acknowledged + 1)[0])
+        for node in cluster.nodes:
+            node.kill()
+        check_intents(cluster, facts)
 
 
 def a_large_commit_is_finished(name):
@@ -96,6 +134,8 @@ def regions_converge(name):
 
 
 if __name__ == "__main__":
-    tests = {**dict.fromkeys(KILLED, interrupted_commits_end_whole), **dict.fromkeys(LARGE, a_large_commit_is_finished),
-             **dict.fromkeys(REGIONS, regions_converge)}
-    sys.exit(run_each({name: lambda name=name: tests[name](name) for name in sys.argv[1:] or tests}))
+    archives = {interrupted_commits_end_whole: KILLED, intents_get_their_outcomes: INTENTS,
+                intents_outlast_kills_of_this_build: INTENTS, a_large_commit_is_finished: LARGE,
+                regions_converge: REGIONS}
+    sys.exit(run_each({f"{test.__name__} {name}": functools.partial(test, name) for test, names in archives.items()
+                       for name in names if name in (sys.argv[1:] or names)}))

@@ -13,7 +13,10 @@ PATCH_LINK_BYTES = 7
 OBJECTS, HINTS, METADATA = range(3)
 DELETION, PATCH = 0x80, 0x40
 TREE_NODE, REDO_PIECE, VOTE_RECORD = 1, 2, 3  # the top two bits of a key's partition
-PREPARED, COMMIT_RECORD = 2, 3
+WRITE, PREPARED, COMMIT_RECORD = 1, 2, 3  # the kinds of intents
+LOG_FORMAT = 3  # of a vote record. Lower ones have intent lists
+LOG_WRITE, LOG_PREPARE, LOG_COMMIT, LOG_ABORT = 1, 2, 3, 4
+ITEM_HORIZON, ITEM_RECEIPT, ITEM_ENTRY = 1, 2, 3
 TERM_BYTES_AFTER_COUNTER = 24
 
 Intent = collections.namedtuple("Intent", "kind transaction keys")
@@ -39,6 +42,15 @@ class Reader(io.BytesIO):
 
     def term(self):
         return self.varint(), self.read(TERM_BYTES_AFTER_COUNTER)
+
+    def attempt_id(self):
+        return self.read(8), self.varint()
+
+    def all_sized(self):
+        parts = []
+        while self.has_more():
+            parts.append(self.sized())
+        return parts
 
 
 def entries_of(segment):
@@ -81,9 +93,7 @@ def redo_piece(record):
 def intents_of(vote_record):
     reader = Reader(vote_record)
     reader.byte(), reader.term(), reader.term(), reader.varint(), reader.varint(), reader.read(8), reader.varint()
-    intents = Reader(reader.sized())
-    while intents.has_more():
-        body = Reader(intents.sized())
+    for body in map(Reader, Reader(reader.sized()).all_sized()):
         flags, _ = body.byte(), body.varint()
         kind = flags & 0x3f
         transaction = (body.read(2), body.varint(), body.read(8)) if kind in (PREPARED, COMMIT_RECORD) else None
@@ -91,15 +101,65 @@ def intents_of(vote_record):
             body.sized()
         if flags & 0x40:  # receipts
             body.sized()
-        keys = []
-        while body.has_more():
-            keys.append(body.sized())
-            body.sized()
-        yield Intent(kind, transaction, keys)
+        yield Intent(kind, transaction, body.all_sized()[::2])
+
+
+def apply_change(intents, change):
+    body, transaction = Reader(change), None
+    kind = body.byte() & 0x7f
+    if kind in (LOG_PREPARE, LOG_COMMIT, LOG_ABORT):
+        transaction = body.attempt_id()
+    if kind == LOG_PREPARE:
+        body.varint(), body.sized()
+    if kind in (LOG_WRITE, LOG_PREPARE):
+        body.varint(), body.read(8), body.sized()
+        intents.append(Intent(PREPARED if transaction else WRITE, transaction, body.all_sized()[::2]))
+    elif transaction:
+        decided = [each for each in intents if each.kind == PREPARED and each.transaction == transaction]
+        intents[:] = [each for each in intents if each not in decided]
+        if kind == LOG_COMMIT:
+            intents += [Intent(COMMIT_RECORD, transaction, []), *(Intent(WRITE, None, each.keys) for each in decided)]
+
+
+def intents_of_log(vote_record, later_sections):
+    """Describes a log as an intent list, in which the outcome of a commit is a commit record."""
+    reader, intents = Reader(vote_record), []
+    _, generation, _, image = reader.byte(), reader.read(8), reader.term(), Reader(reader.sized())
+    image.term(), image.varint(), image.varint(), image.read(8), image.varint()
+    for _ in range(image.byte()):  # rewinds
+        image.varint(), image.read(8)
+    while image.has_more():
+        if (kind := image.byte()) == ITEM_HORIZON:
+            image.attempt_id(), image.varint()
+        elif kind == ITEM_RECEIPT:
+            transaction, _, pin = image.attempt_id(), image.sized(), image.sized()
+            intents += [Intent(COMMIT_RECORD, transaction, [])] if pin else []
+        else:
+            image.varint(), apply_change(intents, image.sized())
+            if kind == ITEM_ENTRY:
+                intents[-1] = Intent(WRITE, None, intents[-1].keys)
+    for section in map(Reader, reader.all_sized() + later_sections):
+        if section.read(8) == generation:
+            section.varint()
+            for change in section.all_sized():
+                apply_change(intents, change)
+    return intents
+
+
+def sections_by_partition(log_records):
+    """The keys of the log records end with their slots."""
+    sections = collections.defaultdict(list)
+    for key in sorted(log_records, key=lambda key: int.from_bytes(key[-4:], "little")):
+        reader = Reader(log_records[key][1:])
+        while reader.has_more():
+            partition = reader.read(2)
+            sections[partition].append(reader.sized())
+    return sections
 
 
 class Wal:
-    """What the node has logged and not deleted since: `keys` and `hints` by name, `redo_pieces` and `intents`."""
+    """What the node has logged and not deleted since: `keys` and `hints` by name, `redo_pieces`, `intents`, and
+    the `vote_formats` of its vote records."""
 
     def __init__(self, node):
         records = {}
@@ -111,6 +171,7 @@ class Wal:
                 else:
                     records[place] = patched(records[place], value) if tag & PATCH else value[SEAL_BYTES:]
         self.keys, self.hints, self.redo_pieces, self.intents = set(), set(), [], []
+        votes, log_records = {}, {}
         for (family, key), record in records.items():
             if family == METADATA:
                 continue
@@ -118,6 +179,10 @@ class Wal:
             if kind == REDO_PIECE:
                 self.redo_pieces.append(redo_piece(record))
             elif kind == VOTE_RECORD:
-                self.intents += intents_of(record)
+                (votes if key[PLACE_BYTES:].startswith(b"vote") else log_records)[key] = record
             elif kind != TREE_NODE:
                 (self.keys if family == OBJECTS else self.hints).add(key[PLACE_BYTES:])
+        sections = sections_by_partition(log_records)
+        self.vote_formats = {record[0] for record in votes.values()}
+        for key, record in votes.items():
+            self.intents += intents_of_log(record, sections[key[-2:]]) if record[0] == LOG_FORMAT else intents_of(record)

@@ -3,6 +3,7 @@
     GRAMME=PROGRAM scripts/run-script tests/cluster/upgrade/write_old_data.py killed large regions backups
 
 killed    Five nodes. One was killed early, so the others have hints for it. Those were killed in the middle of commits.
+intents   Three nodes of 0.4.0 to 0.6.0, killed with linearizable writes whose outcome only their intent lists show.
 large     Four nodes that were killed during the RENAME of a large set, and four during a large MSET.
 regions   Two regions of two nodes. Each was killed with writes that the other lacks.
 backups   Backups that were made on the nodes, collected, and archived with restic.
@@ -29,13 +30,14 @@ from support.dynamodb_client import ApiError, Client, canonical
 from support.members import address
 from upgrade.old_contents import (BACKUPS_FOLDER, LINEARIZABLE_PREFIX, Carts, Contents, MissedWrites, has, new_cluster,
                                   scan)
-from upgrade.old_transactions import LARGE_COMMITS, ItemWriter, KeyWriter, create_ledger
+from upgrade.old_transactions import LARGE_COMMITS, REWOUND_KEYS, FreshKeyWriter, ItemWriter, KeyWriter, create_ledger
 from upgrade.test_old_data import archive_folders, back_up, gramme, is_met
-from upgrade.wal_reader import COMMIT_RECORD, PREPARED, Wal
+from upgrade.wal_reader import COMMIT_RECORD, PREPARED, WRITE, Wal
 
 WRITERS_OF_A_KIND = 5
 TRANSACTIONS_MAX = 120  # of an attempt, to keep the archive small
 ATTEMPTS_MAX = 100
+DAY_MS = 86_400_000
 TABLE_KEY_PREFIX = bytes.fromhex("fddb1e9a04c68fff")
 
 
@@ -208,6 +210,75 @@ def write_killed(release, first_program):
              writers=list(map(vars, writers)))
 
 
+# ---- intents ----
+
+def case_of(writer, wals):
+    """Names what the nodes have of the writer's last write, and returns the outcome that follows from it. Every
+    election finds what the lists of two nodes have."""
+    markers = set(writer.markers(writer.acknowledged + 1))
+    unmerged = markers - stored_keys(wals)
+
+    def listed(kind, keys):
+        return [[each for each in wal.intents if each.kind == kind and keys & set(each.keys)] for wal in wals]
+
+    if writer.width == 1:
+        return ("unmerged single writes", "committed") if sum(map(bool, listed(WRITE, unmerged))) >= 2 else (None, None)
+    prepared = listed(PREPARED, unmerged)
+    ids = {each.transaction for intents in prepared for each in intents}
+    if sum(map(bool, prepared)) < 2 or len(ids) > 1:
+        return None, None
+    records = sum(any(each.kind == COMMIT_RECORD and each.transaction in ids for each in wal.intents) for wal in wals)
+    if records >= 2:
+        return "prepared intents with a commit record", "committed"
+    if records == 1:
+        return "prepared intents with a commit record on one node", None
+    is_undecided = unmerged == markers and not any(listed(WRITE, markers))
+    return ("prepared intents without a commit record", "aborted") if is_undecided else (None, None)
+
+
+def make_linearizable(cluster, release):
+    """If the release has rewinds, some partitions get one, and so a vote record of format 2."""
+    node = cluster.nodes[0]
+    for each in cluster.nodes if has(release, "rewinds") else ():
+        each.environment["GRAMME_CLOCK_OFFSET_MS"] = str(DAY_MS)
+    cluster.start()
+    wait_equal(cluster.nodes)
+    node.ask("GRAMME.KEYSPACE", "SET", LINEARIZABLE_PREFIX, "consistency", "linearizable")
+    for key in REWOUND_KEYS:
+        node.ask("SET", key, "value", "PX", 100)
+    wait_until(lambda: not any(node.ask("EXISTS", key) for key in REWOUND_KEYS), "the keys have expired")
+    for each in cluster.nodes:
+        each.environment.pop("GRAMME_CLOCK_OFFSET_MS", None)
+
+
+def write_intents(release):
+    writers = [FreshKeyWriter(f"writer{number}", 1 if number < 4 else 3) for number in range(20)]
+    with new_cluster(release, 3) as cluster:
+        nodes = cluster.nodes
+
+        def cases():
+            wals = [Wal(node) for node in nodes]
+            return [case_of(writer, wals) for writer in writers]
+
+        def has_each_case():
+            return len({name for name, _ in cases() if name}) == 4
+
+        make_linearizable(cluster, release)
+        for _ in attempts(cluster):
+            for writer in writers:
+                writer.acknowledged = 0
+                writer.commit_next(nodes[0])
+            kill_when(lambda: has_each_case() or sum(each.acknowledged for each in writers) >= 4 * TRANSACTIONS_MAX,
+                      nodes, [functools.partial(keep_committing, *pair) for pair in zip(writers, itertools.cycle(nodes))])
+            if has_each_case():
+                break
+        counts = collections.Counter(name for name, _ in cases() if name)
+        assert all(Wal(node).vote_formats == ({1, 2} if has(release, "rewinds") else {1}) for node in nodes)
+        print(dict(counts))
+        pack(cluster, f"{release}-intents.tar.xz", release, counts=counts, writers=list(map(vars, writers)),
+             outcomes=[outcome for _, outcome in cases()])
+
+
 # ---- large ----
 
 def write_large(release, kind):
@@ -290,12 +361,13 @@ def release_of(program):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("kinds", nargs="+", choices=("killed", "large", "regions", "backups"))
+    parser.add_argument("kinds", nargs="+", choices=("killed", "intents", "large", "regions", "backups"))
     parser.add_argument("--upgraded-from", metavar="PROGRAM", default=BINARY,
                         help="the killed cluster begins with this older program, and never finishes its upgrade")
     options = parser.parse_args()
     release = release_of(BINARY)
     writers = {"killed": lambda: write_killed(release, options.upgraded_from),
+               "intents": lambda: write_intents(release),
                "large": lambda: [write_large(release, kind) for kind in LARGE_COMMITS.values()],
                "regions": lambda: write_regions(release), "backups": lambda: write_backups(release)}
     for kind in options.kinds:

@@ -36,6 +36,7 @@ static struct held_message held_with(const struct view *reserved, size_t count) 
     return (struct held_message){
         .hold = 7,
         .holder = {"a node's id"},
+        .holder_shard = 63,
         .stamp = {.dot = {UINT64_MAX, 300}, .time = {12345}, .mark = 9},
         .object = VIEW("an object"),
         .reserved = reserved,
@@ -50,6 +51,7 @@ static void assert_held_comes_back(struct fixture *fixture, const struct held_me
     assert_true(held_message_decode(buffer_view(&fixture->bytes), &fixture->arena, &read));
     assert_int_equal(read.hold, message->hold);
     assert_true(node_id_equal(read.holder, message->holder));
+    assert_int_equal(read.holder_shard, message->holder_shard);
     assert_true(dot_equal(read.stamp.dot, message->stamp.dot));
     assert_int_equal(read.stamp.time.value, message->stamp.time.value);
     assert_int_equal(read.stamp.mark, message->stamp.mark);

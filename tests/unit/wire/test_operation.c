@@ -1,6 +1,9 @@
 /* Every kind of operation has a fixed encoding, on which the next release relies during a rolling upgrade. */
 #include "wire/operation.h"
 
+#include "wire/frame.h"
+#include "wire/message.h"
+
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -65,6 +68,7 @@ static const struct example {
     {{.kind = OPERATION_UPKEEP, .upkeep = {8}}, {2, BIT(27), 0, 8, 0}},
     {{.kind = OPERATION_COMMIT_STEP}, {.kind = 17}},
     {{.kind = OPERATION_ASK_LEADER, .ask_leader = {9}}, {18, 0, 9, 0, 0}},
+    {{.kind = OPERATION_ASK_LEADER, .ask_leader = {9, true}}, {18, 0, 9, 1, 0}},
     {{.kind = OPERATION_INQUIRE}, {19, 0, 0, 0, 0}},
     {{.kind = OPERATION_FLUSH}, {.kind = 5}},
     {{.kind = OPERATION_KEYSPACES}, {.kind = 6}},
@@ -164,11 +168,63 @@ static void flags_that_contradict_each_other_are_refused(void **state) {
     }
 }
 
+static struct message_operation sent_and_received(const struct message_operation *sent) {
+    struct buffer bytes = {0};
+    struct frame_reader reader = {0};
+    struct frame frame;
+    struct message_operation received;
+    message_encode_operation(&bytes, sent);
+    struct view rest = buffer_view(&bytes);
+    assert_int_equal(frame_reader_next(&reader, &rest, &frame), FRAME_READY);
+    assert_true(message_decode_operation(frame.body, &received));
+    message_decode_operation_fields(frame.tagged, &received);
+    frame_reader_release(&reader);
+    buffer_release(&bytes);
+    return received;
+}
+
+static void an_attempt_is_logged_or_has_witnesses(void **state) {
+    (void)state;
+    const struct attempt attempts[] = {{{3, 70}, 6, false, {0}}, {{3, 70}, 70, true, {0}}, {{3, 70}, 0, false, {4, 5}}};
+    struct message_operation sent = {.hopped = true, .operation = {.kind = OPERATION_UPDATE, .deadline_ms = 1}};
+    for (size_t i = 0; i < sizeof(attempts) / sizeof(attempts[0]); i++) {
+        sent.operation.attempt = attempts[i];
+        sent.sender_confirms = i == 0;
+        const struct message_operation received = sent_and_received(&sent);
+        const struct attempt *attempt = &received.operation.attempt;
+        assert_true(received.hopped && received.sender_confirms == sent.sender_confirms);
+        assert_true(attempt_id_equal(attempt->id, attempts[i].id) && attempt->lowest_open == attempts[i].lowest_open);
+        assert_int_equal(attempt->is_repeated, attempts[i].is_repeated);
+        assert_memory_equal(attempt->witnesses, attempts[i].witnesses, sizeof(attempt->witnesses));
+    }
+    sent.operation.attempt = (struct attempt){.id = {3, 70}, .lowest_open = 71};
+    assert_int_equal(sent_and_received(&sent).operation.attempt.id.number, 0);
+}
+
+static void a_result_keeps_what_the_log_has_added(void **state) {
+    (void)state;
+    const struct result results[] = {
+        {.is_logged = true}, result_stale_attempt(300), {.unconfirmed_term = 400, .judged_at_ms = 5}};
+    for (size_t i = 0; i < sizeof(results) / sizeof(results[0]); i++) {
+        struct buffer bytes = {0};
+        struct result read;
+        result_encode(&bytes, &results[i]);
+        struct reader reader = reader_of(buffer_view(&bytes));
+        assert_true(result_decode(&reader, &read) && reader_finished(&reader));
+        assert_true(read.is_logged == results[i].is_logged && read.horizon == results[i].horizon);
+        assert_true(read.unconfirmed_term == results[i].unconfirmed_term && read.reason == results[i].reason);
+        assert_int_equal(read.judged_at_ms, results[i].judged_at_ms);
+        buffer_release(&bytes);
+    }
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_kind_keeps_its_encoding),
         cmocka_unit_test(a_footprint_survives_beside_a_client),
         cmocka_unit_test(flags_that_contradict_each_other_are_refused),
+        cmocka_unit_test(an_attempt_is_logged_or_has_witnesses),
+        cmocka_unit_test(a_result_keeps_what_the_log_has_added),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
