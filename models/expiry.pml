@@ -1,13 +1,13 @@
 /*
  * The time of a linearizable partition (src/core/consensus/expiry_time.h), with one key that clients use.
  *
- * leader.pml shows that the intent list is a register, so this model has one leader at a time. A term can end between
- * any two steps, and its last ACCEPT is then chosen or not. The leader's clock can jump anywhere at any moment, which
+ * leader.pml shows that the log is a register, so this model has one leader at a time. A term can end between any two
+ * steps, and its last changes are then chosen or not. The leader's clock can jump anywhere at any moment, which
  * also stands for a new leader with another clock. A write's timestamp is the least that the rules allow, or the clock.
  *
  * P1: once an answer has relied on a value's expiry, or a replica has purged the value, no answer shows it again.
  * P2: a relative TTL ends only when the leader's time has advanced by its duration since the write.
- * P3: a request begins at most STANDSTILL ahead of the leader's clock, unless the list has no room for a rewind.
+ * P3: a request begins at most STANDSTILL ahead of the leader's clock, unless the log has no room for a rewind.
  */
 
 #ifndef TIMES
@@ -31,7 +31,7 @@ mtype = { NONE, OWN_CLOCK, TIME_UNSAVED, TTL_FROM_SENDER, NO_REWIND, NO_UPKEEP, 
 #define DURATION 1
 #define MAX(a, b) ((a) > (b) -> (a) : (b))
 
-/* The list, together with the key as its intents leave it. */
+/* The log, together with the key as its entries leave it. */
 typedef Register {
     byte time, latest;
     byte rewind_count, from[REWINDS_MAX], written_until[REWINDS_MAX];
@@ -42,8 +42,8 @@ typedef Register {
 Register chosen, own;
 
 byte clock, writes, rewinds;
-bool needs_accept;
-byte relied; /* the answer that waits for a round has found this value expired */
+bool needs_commit;
+byte relied; /* the answer that waits for its confirmation has found this value expired */
 byte dead;   /* the latest value that is known to have expired */
 
 hidden byte i;
@@ -74,7 +74,7 @@ inline raise_time(to) {
             own.rewind_count--; own.from[own.rewind_count] = 0; own.written_until[own.rewind_count] = 0
         :: else -> break
         od;
-        needs_accept = needs_accept || MUTANT != TIME_UNSAVED
+        needs_commit = needs_commit || MUTANT != TIME_UNSAVED
     :: else
     fi
 }
@@ -86,9 +86,9 @@ inline rewind() {
     own.time = clock
 }
 
-/* The opening round has the list accepted before the leader serves. */
+/* A majority stores the log before the leader serves. */
 inline new_term() {
-    copy(own, chosen); needs_accept = false; relied = 0;
+    copy(own, chosen); needs_commit = false; relied = 0;
     if
     :: NEEDS_REWIND && MUTANT != NO_REWIND && rewinds < REWINDS -> rewind(); copy(chosen, own)
     :: else
@@ -115,7 +115,7 @@ inline set(hybrid_clock) {
     own.expiry = (MUTANT == TTL_FROM_SENDER -> 0 : NOW) + DURATION;
     own.stamp = MAX(MAX(own.stamp, FLOOR) + 1, hybrid_clock);
     own.latest = (MUTANT == LATEST_UNSAVED -> own.latest : MAX(own.latest, own.stamp));
-    needs_accept = true
+    needs_commit = true
 }
 
 inline set_clock(to) {
@@ -128,13 +128,13 @@ active proctype partition() {
     :: d_step { clock < TIMES -> set_clock(clock + 1) }
     :: d_step { clock > 0 -> set_clock(clock - 1) }
     :: d_step { new_term() }
-    :: d_step { SERVES && NEEDS_UPKEEP -> remove_value(own); own.stamp++; needs_accept = true }
+    :: d_step { SERVES && NEEDS_UPKEEP -> remove_value(own); own.stamp++; needs_commit = true }
     :: d_step { SERVES && !NEEDS_UPKEEP && own.value -> get() }
     :: d_step { SERVES && !NEEDS_UPKEEP && writes < WRITES -> set(clock) }
     :: d_step { SERVES && !NEEDS_UPKEEP && writes < WRITES -> set(0) }
     :: d_step { SERVES -> raise_time(clock) } /* another key expires */
-    :: d_step { needs_accept -> copy(chosen, own); needs_accept = false }
-    :: d_step { relied && !needs_accept -> dead = MAX(dead, relied); relied = 0 } /* the answer leaves */
+    :: d_step { needs_commit -> copy(chosen, own); needs_commit = false }
+    :: d_step { relied && !needs_commit -> dead = MAX(dead, relied); relied = 0 } /* the answer leaves */
     /* One replica purges the value, and the others still have it. */
     :: d_step { chosen.value && chosen.expiry <= (MUTANT == PURGE_BY_CLOCK -> clock : chosen.time) ->
                 dead = MAX(dead, chosen.value) }

@@ -1,14 +1,15 @@
 /*
- * The leader protocol (src/core/consensus/leader.h): one key of one partition, on three replicas. Each process is one
- * term, which any replica may begin at any time, so the model allows whatever pre-votes and handovers could choose.
+ * The log of one linearizable partition (docs/internals/consensus.md), on three replicas. Each process is one term,
+ * which any replica may begin at any time, so the model allows whatever pre-votes and handovers could choose.
  *
- * A write reads the key and adds a delta, which is one bit. Stores, intent lists and answers are sets of such bits.
- * A replica grants a ballot in one step, and the leader counts the votes in a later one, so votes can be very late.
- * With -DLATE, an ACCEPT can also arrive after its round. With -DYIELDS, a leader can resign or give up at any time.
+ * A write has one delta, which is one bit. Logs and stores are sets of such bits, and a log has the lower bit first.
+ * A replica can hear at any time of any position that a leader has had, even after that term has ended. That stands for
+ * APPENDs that are lost, late, repeated or reordered. A leader records a vote or an ACK in one step, and counts it in a
+ * later one, so those can be late too. A crash loses the changes and merges that were not synced.
  *
- * P1: an answer has every write that an answer had shown before its request began.
- * P2: the writes that answers show form one sequence, in which each write has read exactly the earlier ones.
- * P3: no answer shows a write whose request was routed again.
+ * P1: of two committed logs, one is a prefix of the other.
+ * P2: a store has only committed deltas.
+ * P3: a leader that a majority would still confirm reads every committed write.
  */
 
 #ifndef TERMS
@@ -29,22 +30,30 @@
 #ifndef MOVES
 #define MOVES 0 /* 1: the replicas 0, 1 and 2 become 1, 2 and 3 */
 #endif
+#ifndef MOVE_LEADERS
+#define MOVE_LEADERS 3 /* in a move, the replica of the first term times 10, plus that of the second */
+#endif
 #ifndef MUTANT
 #define MUTANT NONE
 #endif
 
-mtype = { NONE, KEEPS_OWN_LIST, NO_OPENING, SKIPS_RECOVERY, UNCONFIRMED, JOINS_ROUND, STORES_UNCHOSEN, RETIRES_EARLY,
-          TRUSTS_STORE, CURRENT_EARLY, YIELD_ANSWERS_ALL, YIELD_REPEATS, VOTES_UNSYNCED, WIPED_VOTES, LIST_NOT_COPIED,
-          PROMISE_NOT_COPIED, COPIES_ONE, LEADS_AFTER_LOSS, ONE_PLACEMENT, FILLS_UNDRAINED };
-mtype = { FOLLOWS, ELECTS, OPENS, SERVES, RESIGNS, ENDED };
-mtype = { ELECT, ACCEPT, CONFIRM };
-mtype = { WAITING, COVERED };
+mtype = { NONE, KEEPS_OWN_LOG, TAKES_LONGEST_LOG, NO_OPENING, SKIPS_RECOVERY, IGNORES_PROMISE, GAP_BY_INDEX,
+          MERGES_ACROSS_TERMS, TAKES_SHORTER_LOG, STORES_UNCOMMITTED, RETIRES_EARLY, ANNOUNCES_UNMERGED, TRUSTS_STORE,
+          CURRENT_EARLY, VOTES_UNSYNCED, ACKS_UNSYNCED_LOG, ACKS_UNSYNCED_MERGE, WIPED_VOTES,
+          COUNTS_ACK_LATER, LOG_NOT_COPIED, PROMISE_NOT_COPIED, COPIES_ONE, LEADS_AFTER_LOSS, ONE_PLACEMENT,
+          KEEPS_PLACEMENT, FILLS_UNDRAINED };
+mtype = { FOLLOWS, ELECTS, OPENS, SERVES, ENDED };
 
 #define NODES (3 + MOVES)
 #define BIT(n) (1 << (n))
 #define HAS(set, n) (((set) >> (n)) & 1)
 #define INCLUDES(set, part) (((set) & (part)) == (part))
 #define MAX(a, b) ((a) > (b) -> (a) : (b))
+#define MIN(a, b) ((a) < (b) -> (a) : (b))
+#define THOSE(test) (test(0) | test(1) << 1 | test(2) << 2 | test(NODES - 1) << (NODES - 1))
+
+#define INDEX(entries) (((entries) + 1) / 2)
+#define PREFIX(entries, index) ((index) == 0 -> 0 : ((index) == 1 && (entries) == 3 -> 1 : (entries)))
 
 /* ---- placements, as in move.pml ---- */
 
@@ -53,9 +62,13 @@ mtype = { WAITING, COVERED };
 #define MOVED 3
 #define READ_SET(p) ((p) < COMMITTED -> 7 : 14)
 #define OTHER_SET(p) ((p) == JOINT -> 14 : ((p) == COMMITTED -> 7 : READ_SET(p)))
-#define TWO_OF(set) (((set) & ((set) - 1)) != 0)
-#define IS_QUORUM(in_sync, all, p) \
-    (TWO_OF((in_sync) & READ_SET(p)) && (TWO_OF((all) & OTHER_SET(p)) || MUTANT == ONE_PLACEMENT))
+#define VOTERS(p) (READ_SET(p) | OTHER_SET(p))
+#define TWO_OF(set) HAS(65256, set) /* that number has bit i if the set i has at least two members */
+#if MOVES
+#define IS_QUORUM(set, p) (TWO_OF((set) & READ_SET(p)) && (TWO_OF((set) & OTHER_SET(p)) || MUTANT == ONE_PLACEMENT))
+#else
+#define IS_QUORUM(set, p) TWO_OF(set)
+#endif
 
 byte phase;
 byte drained; /* a leader may still use this phase, which is the present or the previous one */
@@ -64,13 +77,15 @@ bool is_filled;
 
 /* ---- replicas ---- */
 
-typedef Record {
+typedef Replica {
     byte promise;
-    byte version; /* of the list: 16 * term + round */
-    byte intents
+    byte term, entries, retired; /* the log, whose entries up to the retired index have lost their deltas */
+    byte store
 };
-Record memory[NODES], disk[NODES];
-byte store[NODES];
+Replica memory[NODES], disk[NODES];
+
+#define DELTAS(replica) (replica.entries & ~PREFIX(replica.entries, replica.retired))
+#define DURABLE(n, field) (crashes < CRASHES -> disk[n].field : memory[n].field)
 
 byte crashes, wipes;
 byte wiped;              /* the replica that is catching up, if `unsynced` is not empty */
@@ -82,61 +97,58 @@ byte uncopied, unsynced; /* the peers whose votes and whose stores it still need
 
 typedef Term {
     mtype role = FOLLOWS;
-    byte node;
-    byte intents;
+    byte node, election_phase, votes;
     bool is_current;
+    byte durable[NODES]; /* one more than the index in the replica's ACK; 0 if the leader has no use for it */
+    byte merged[NODES];
 
-    mtype round; /* 0 between rounds */
-    byte round_phase, votes, in_sync_votes;
-    byte sent_version, sent_intents; /* the last ACCEPT, which can arrive at any later time */
-
-    mtype request; /* 0 if there is none; the key's lock allows one at a time */
-    byte delta, answer;
-    bool is_stale /* the answer lacks a write that had been shown before */
+    /* What APPENDs may carry. It outlives the term. */
+    bool has_log;
+    byte entries, first_index, first_retired, commit, retired
 };
 Term terms[TERMS];
 
-/* ---- the clients' view ---- */
+byte writes, committed;
 
-byte writes, shown, repeated;
-bool second_read_first;
+hidden byte i, j, scratch;
 
-hidden byte i, scratch;
+inline copy_replica(to, from) {
+    to.promise = from.promise; to.term = from.term; to.entries = from.entries; to.retired = from.retired;
+    to.store = from.store
+}
 
-inline copy_record(to, from) {
-    to.promise = from.promise; to.version = from.version; to.intents = from.intents
+inline clear_replica(replica) {
+    replica.promise = 0; replica.term = 0; replica.entries = 0; replica.retired = 0; replica.store = 0
 }
 
 /* The disk matters only while a crash can still come. */
 inline fsync(n) {
     if
-    :: crashes < CRASHES -> copy_record(disk[n], memory[n])
+    :: crashes < CRASHES -> copy_replica(disk[n], memory[n])
     :: else
     fi
 }
 
-inline merge_list(target, other_version, other_intents) {
+/* Changes a store, and checks P2. */
+#define MERGE(n, deltas) memory[n].store = memory[n].store | (deltas); assert(INCLUDES(committed, memory[n].store))
+
+#define RANK(n) ((MUTANT == TAKES_LONGEST_LOG -> 0 : 4 * memory[n].term) + INDEX(memory[n].entries))
+
+inline take_greater_log(target, source) {
     if
-    :: other_version > memory[target].version ->
-        memory[target].version = other_version; memory[target].intents = other_intents
+    :: RANK(source) > RANK(target) ->
+        memory[target].term = memory[source].term; memory[target].entries = memory[source].entries;
+        memory[target].retired = memory[source].retired
     :: else
     fi
 }
 
-inline end_round(term) {
-    term.round = 0; term.round_phase = 0; term.votes = 0; term.in_sync_votes = 0
-}
-
-inline end_request(term) {
-    term.request = 0; term.delta = 0; term.answer = 0; term.is_stale = false
-}
-
-/* A write that no round has sent is routed again. Any other write is in doubt. */
-inline end_term(term) {
-    repeated = repeated | (term.request == WAITING || (MUTANT == YIELD_REPEATS && term.role == RESIGNS) ->
-                           term.delta : 0);
-    end_round(term); end_request(term);
-    term.role = ENDED; term.node = 0; term.intents = 0; term.is_current = false
+inline end_term(ended) {
+    ended.role = ENDED; ended.node = 0; ended.election_phase = 0; ended.votes = 0; ended.is_current = false;
+    for (j : 0 .. NODES - 1) {
+        ended.durable[j] = 0; ended.merged[j] = 0
+    };
+    skip
 }
 
 inline end_terms_before(n, limit) {
@@ -145,142 +157,169 @@ inline end_terms_before(n, limit) {
         :: terms[i].role != FOLLOWS && terms[i].node == n && i + 1 < limit -> end_term(terms[i])
         :: else
         fi
-    }
+    };
+    skip
 }
 
 inline raise_promise(n, number) {
     memory[n].promise = MAX(memory[n].promise, number); end_terms_before(n, number)
 }
 
-/* ---- one term ---- */
+/* ---- the leader of one term ---- */
 
 #define NUMBER (_pid + 1)
 #define T terms[_pid]
-#define MAY_LEAD(n) (HAS(READ_SET(view), n) && (IN_SYNC(n) || (MUTANT == LEADS_AFTER_LOSS && T.role == SERVES)))
-#define CHOSEN (T.intents & ~T.delta)
+#define OWN memory[T.node]
+#define VIEW (MUTANT == KEEPS_PLACEMENT -> T.election_phase : view)
+#define COUNTS(n) (IN_SYNC(n) || MUTANT == WIPED_VOTES)
+#define MAY_LEAD(n) (HAS(READ_SET(VIEW), n) && (IN_SYNC(n) || (MUTANT == LEADS_AFTER_LOSS && T.role == SERVES)))
+#define LEADS ((T.role == OPENS || T.role == SERVES) && MAY_LEAD(T.node))
 
-inline count_vote(voter) {
-    T.votes = T.votes | BIT(voter);
-    T.in_sync_votes = T.in_sync_votes | (IN_SYNC(voter) || MUTANT == WIPED_VOTES -> BIT(voter) : 0)
-}
-
-/* The leader's own acceptor gets the ballot first, but its vote counts only after an fsync. */
-inline begin_round(kind) {
-    T.round = kind; T.round_phase = view;
-    if
-    :: T.round == ACCEPT ->
-        T.sent_version = MAX(T.sent_version + 1, 16 * NUMBER); T.sent_intents = T.intents;
-        merge_list(T.node, T.sent_version, T.intents)
-    :: else
-    fi;
-    if
-    :: crashes == CRASHES || T.round == CONFIRM -> count_vote(T.node)
-    :: else
-    fi
-}
+/* Without a move the replicas are alike, so the first term needs only the first replica, and so on. */
+#define CANDIDATES (MOVES -> BIT((NUMBER == 1 -> MOVE_LEADERS / 10 : MOVE_LEADERS % 10)) : BIT(NUMBER) - 1)
+#define MAY_STAND(n) (T.role == FOLLOWS && HAS(CANDIDATES & READ_SET(view), n) && memory[n].promise < NUMBER && \
+                      IN_SYNC(n))
 
 inline stand(n) {
-    raise_promise(n, NUMBER); T.role = ELECTS; T.node = n; begin_round(ELECT);
-    T.is_current = MUTANT == CURRENT_EARLY && store[n] == store[(n + 1) % 3]
+    raise_promise(n, NUMBER); fsync(n);
+    T.role = ELECTS; T.node = n; T.election_phase = view; T.votes = BIT(n);
+    T.is_current = MUTANT == CURRENT_EARLY && memory[n].store == memory[(n + 1) % 3].store
 }
 
-/* Equal Merkle roots show that the leader has all that the voter had. */
-inline grant(n) {
+#define MAY_VOTE(n) (T.role == ELECTS && HAS(VOTERS(T.election_phase) & ~T.votes, n) && memory[n].promise <= NUMBER)
+
+inline vote(n) {
+    raise_promise(n, NUMBER);
     if
-    :: T.round == ELECT && MUTANT != KEEPS_OWN_LIST -> merge_list(T.node, memory[n].version, memory[n].intents)
-    :: T.round == ACCEPT -> merge_list(n, T.sent_version, T.sent_intents)
+    :: MUTANT != VOTES_UNSYNCED -> fsync(n)
     :: else
     fi;
     if
-    :: T.round != CONFIRM ->
-        raise_promise(n, NUMBER);
-        if
-        :: MUTANT != VOTES_UNSYNCED -> fsync(n)
-        :: else
-        fi
+    :: MUTANT != KEEPS_OWN_LOG -> take_greater_log(T.node, n)
     :: else
     fi;
-    count_vote(n);
-    T.is_current = T.is_current || (T.round != ELECT && n != T.node && IN_SYNC(n) &&
-                                    HAS(READ_SET(T.round_phase), n) && INCLUDES(store[T.node], store[n]))
+    T.votes = T.votes | COUNTS(n) << n
 }
 
-inline accept_late(n) {
-    raise_promise(n, NUMBER); merge_list(n, T.sent_version, T.sent_intents); fsync(n)
-}
+#define NEXT_COMMIT (T.role == OPENS -> T.first_index : T.commit + 1)
 
-inline serve() {
-    T.role = SERVES; store[T.node] = store[T.node] | (MUTANT == SKIPS_RECOVERY -> 0 : T.intents)
+inline commit_next() {
+    T.commit = NEXT_COMMIT; scratch = PREFIX(T.entries, T.commit);
+    assert(PREFIX(committed, T.commit) == scratch || PREFIX(scratch, INDEX(committed)) == committed);
+    committed = committed | scratch;
+    if
+    :: (MUTANT == SKIPS_RECOVERY && T.role == OPENS) || (MUTANT == ANNOUNCES_UNMERGED && T.role == SERVES)
+    :: else -> MERGE(T.node, scratch & DELTAS(OWN))
+    fi;
+    T.role = SERVES;
+    for (j : 0 .. NODES - 1) {
+        T.durable[j] = (T.durable[j] > T.commit + 1 -> T.durable[j] : 0)
+    };
+    skip
 }
 
 inline open_term() {
-    T.intents = memory[T.node].intents;
+    T.role = OPENS; T.votes = 0; T.election_phase = (MUTANT == KEEPS_PLACEMENT -> T.election_phase : 0);
+    OWN.term = NUMBER;
+    T.has_log = true; T.entries = OWN.entries; T.first_index = INDEX(T.entries);
+    T.first_retired = OWN.retired; T.retired = OWN.retired;
     if
-    :: MUTANT == NO_OPENING -> serve()
-    :: else -> begin_round(ACCEPT)
-    fi
-}
-
-inline reply() {
-    shown = shown | T.answer;
-    assert(!T.is_stale);
-    assert(!HAS(shown, 1) || HAS(shown, 0) == second_read_first);
-    assert(!(shown & repeated));
-    store[T.node] = store[T.node] | T.delta;
-    end_request(T)
-}
-
-inline win_round() {
-    end_round(T);
-    if
-    :: T.request == COVERED || (T.request && T.role == RESIGNS && MUTANT == YIELD_ANSWERS_ALL) -> reply()
-    :: else
-    fi;
-    if
-    :: T.role == ELECTS -> T.role = OPENS
-    :: T.role == OPENS -> serve()
-    :: T.role == RESIGNS -> end_term(T)
+    :: MUTANT == NO_OPENING -> commit_next()
     :: else
     fi
 }
 
-inline read_with(n) {
-    store[T.node] = store[T.node] | store[n];
-    T.answer = store[T.node]; T.is_stale = !INCLUDES(T.answer, shown);
-    T.request = (MUTANT == JOINS_ROUND && T.round -> COVERED : WAITING)
+inline append() {
+    T.entries = T.entries | BIT(writes); OWN.entries = T.entries; writes++;
+    MERGE(T.node, (MUTANT == STORES_UNCOMMITTED -> T.entries : 0))
 }
 
-inline add_write() {
-    second_read_first = HAS(T.answer, 0);
-    T.delta = BIT(writes); writes++;
-    T.answer = T.answer | T.delta; T.intents = T.intents | T.delta;
-    store[T.node] = store[T.node] | (MUTANT == STORES_UNCHOSEN -> T.delta : 0)
+#define HAS_NEXT_COMMIT(n) ((T.durable[n] > NEXT_COMMIT && (IN_SYNC(n) || MUTANT != COUNTS_ACK_LATER)) || \
+                            (n == T.node && crashes == CRASHES && INDEX(T.entries) >= NEXT_COMMIT))
+#define HAS_MERGED(n, index) (index <= T.commit && INCLUDES(memory[n].store, PREFIX(T.entries, index) & DELTAS(OWN)))
+#define HAS_NEXT_RETIRED(n) (T.merged[n] > T.retired || (n == T.node && crashes == CRASHES))
+#define MAY_RETIRE (T.role == SERVES && HAS_MERGED(T.node, T.retired + 1) && \
+                    (IS_QUORUM(THOSE(HAS_NEXT_RETIRED), VIEW) || MUTANT == RETIRES_EARLY))
+
+inline retire() {
+    T.retired++; OWN.retired = T.retired;
+    for (j : 0 .. NODES - 1) {
+        T.merged[j] = (T.merged[j] > T.retired -> T.merged[j] : 0)
+    };
+    skip
 }
 
-inline next_round() {
-    begin_round((T.request && !T.delta -> CONFIRM : ACCEPT)); T.request = (T.request -> COVERED : 0)
+/* Equal Merkle roots show that the leader has all that the peer has. */
+#define IS_READ_PEER(n) (T.role == SERVES && LEADS && n != T.node && IN_SYNC(n) && HAS(READ_SET(VIEW), n))
+#define SHOWS_ROOT(n) (IS_READ_PEER(n) && !T.is_current && INCLUDES(OWN.store, memory[n].store))
+
+/* A key stays locked from its append until the leader has merged its delta. */
+#define LOCKED (DELTAS(OWN) & ~(MUTANT == ANNOUNCES_UNMERGED -> OWN.store : PREFIX(T.entries, T.commit)))
+#define WOULD_CONFIRM(n) (memory[n].promise <= NUMBER && COUNTS(n))
+#define MISSES_WRITE(n) (IS_READ_PEER(n) && !INCLUDES(OWN.store | LOCKED | \
+                         (T.is_current || MUTANT == TRUSTS_STORE -> 0 : memory[n].store), committed))
+
+/* ---- its followers ---- */
+
+#define HEARS(n) (T.has_log && HAS(VOTERS(phase) | VOTERS(drained), n) && \
+                  (memory[n].promise <= NUMBER || (MUTANT == IGNORES_PROMISE && memory[n].term == NUMBER)))
+#define IS_FOLLOWER(n) (HEARS(n) && (T.role == ENDED || n != T.node))
+
+/* The whole log, as it is now or as it was when the term opened. */
+#define MAY_TAKE_LOG(n) (IS_FOLLOWER(n) && (memory[n].term < NUMBER || MUTANT == TAKES_SHORTER_LOG))
+
+inline take_log(n, is_latest) {
+    raise_promise(n, NUMBER);
+    memory[n].term = NUMBER;
+    memory[n].entries = (is_latest -> T.entries : PREFIX(T.entries, T.first_index));
+    memory[n].retired = (is_latest -> T.retired : T.first_retired)
 }
 
-#define HOLDS(n) (INCLUDES(store[n], CHOSEN) << (n))
-#define HOLDERS (HOLDS(0) | HOLDS(1) | HOLDS(2) | HOLDS(NODES - 1))
+#define MAY_TAKE_CHANGE(n) (IS_FOLLOWER(n) && (memory[n].term == NUMBER -> \
+                            INDEX(memory[n].entries) < INDEX(T.entries) : MUTANT == GAP_BY_INDEX))
 
-/* Without a move the replicas are alike, so the first term needs only the first replica, and so on. In a move, the
- * replica that leaves has the first term, and the new one the second. */
-#define CANDIDATES (MOVES -> (NUMBER == 1 -> BIT(0) : BIT(3)) : BIT(NUMBER) - 1)
-#define MAY_STAND(n) (T.role == FOLLOWS && HAS(CANDIDATES, n) && memory[n].promise < NUMBER && MAY_LEAD(n))
-#define MAY_GRANT(n) (T.round && HAS((READ_SET(T.round_phase) | OTHER_SET(T.round_phase)) & ~T.votes, n) && \
-                      memory[n].promise <= NUMBER)
-#define MAY_ACCEPT_LATE(n) (T.sent_version > memory[n].version && memory[n].promise <= NUMBER)
-#define MAY_READ_WITH(n) (T.role == SERVES && !T.request && (T.is_current || MUTANT == TRUSTS_STORE -> n == T.node : \
-                          n != T.node && IN_SYNC(n) && HAS(READ_SET(view), n)))
+inline take_change(n) {
+    raise_promise(n, NUMBER); scratch = INDEX(memory[n].entries); memory[n].term = NUMBER;
+    memory[n].entries = memory[n].entries | (PREFIX(T.entries, scratch + 1) & ~PREFIX(T.entries, scratch))
+}
+
+#define UNMERGED(n) (PREFIX(memory[n].entries, T.commit) & DELTAS(memory[n]) & ~memory[n].store)
+#define MAY_MERGE(n) ((IS_FOLLOWER(n) || (MUTANT == ANNOUNCES_UNMERGED && HEARS(n))) && \
+                      (memory[n].term == NUMBER || MUTANT == MERGES_ACROSS_TERMS) && UNMERGED(n))
+#define MAY_DROP(n) (IS_FOLLOWER(n) && memory[n].term == NUMBER && \
+                     memory[n].retired < MIN(T.retired, INDEX(memory[n].entries)))
+
+/* While a crash can still come, the leader's own positions count only after an fsync, like a follower's. */
+#define MAY_ACK(n) (LEADS && HEARS(n) && memory[n].term == NUMBER && (n != T.node || crashes < CRASHES) && \
+                    (COUNTS(n) || MUTANT == COUNTS_ACK_LATER))
+
+inline ack(n) {
+    scratch = (MUTANT == ACKS_UNSYNCED_LOG -> INDEX(memory[n].entries) + 1 :
+               (DURABLE(n, term) == NUMBER -> INDEX(DURABLE(n, entries)) + 1 : 0));
+    T.durable[n] = (scratch > NEXT_COMMIT -> MAX(T.durable[n], scratch) : T.durable[n]);
+
+    /* The deltas that the follower still has to merge durably. It skips those that it has dropped or never got. */
+    scratch = DELTAS(memory[n]) & ~(MUTANT == ACKS_UNSYNCED_MERGE -> memory[n].store : DURABLE(n, store));
+    j = MIN(T.commit, INDEX(memory[n].entries));
+    do
+    :: PREFIX(memory[n].entries, j) & scratch -> j--
+    :: else -> break
+    od;
+    T.merged[n] = (j > T.retired -> MAX(T.merged[n], j) : T.merged[n])
+}
 
 /* One step, with any `peer` that meets the condition. */
+#if MOVES
+#define FOURTH(condition) :: condition(3) -> peer = 3
+#else
+#define FOURTH(condition)
+#endif
 #define WITH_PEER(condition, action) atomic { \
     if \
     :: condition(0) -> peer = 0 \
     :: condition(1) -> peer = 1 \
     :: condition(2) -> peer = 2 \
-    :: MOVES && condition(3 % NODES) -> peer = 3 \
+    FOURTH(condition) \
     fi; \
     d_step { action; peer = 0 } }
 
@@ -289,23 +328,20 @@ active [TERMS] proctype leader() {
 end:
     do
     :: WITH_PEER(MAY_STAND, stand(peer))
-    :: WITH_PEER(MAY_GRANT, grant(peer))
-    :: d_step { T.round && IS_QUORUM(T.in_sync_votes, T.votes, T.round_phase) -> win_round() }
-    :: d_step { T.role == OPENS && !T.round && MAY_LEAD(T.node) -> open_term() }
-    :: WITH_PEER(MAY_READ_WITH, read_with(peer))
-    :: d_step { T.role == SERVES && T.request == WAITING && !T.delta && writes < WRITES -> add_write() }
-    :: d_step { MUTANT == UNCONFIRMED && T.request && !T.delta -> reply() }
-    :: d_step { T.role == SERVES && !T.round && (T.request || T.intents != T.sent_intents) && MAY_LEAD(T.node) ->
-                next_round() }
-    :: d_step { T.role == SERVES && CHOSEN && (IS_QUORUM(HOLDERS, HOLDERS, view) || MUTANT == RETIRES_EARLY) ->
-                T.intents = T.delta }
-#ifdef LATE
-    :: WITH_PEER(MAY_ACCEPT_LATE, accept_late(peer))
-#endif
-#ifdef YIELDS
-    :: d_step { T.role == SERVES && T.round && T.request -> T.role = RESIGNS }
-    :: d_step { T.role != FOLLOWS && T.role != ENDED -> end_term(T) }
-#endif
+    :: WITH_PEER(MAY_VOTE, vote(peer))
+    :: d_step { T.role == ELECTS && IS_QUORUM(T.votes, T.election_phase) -> open_term() }
+    :: d_step { T.role == SERVES && LEADS && writes < WRITES -> append() }
+    :: d_step { LEADS && IS_QUORUM(THOSE(HAS_NEXT_COMMIT), VIEW) -> commit_next() }
+    :: d_step { LEADS && MAY_RETIRE -> retire() }
+    :: WITH_PEER(SHOWS_ROOT, T.is_current = true)
+    :: d_step { THOSE(MISSES_WRITE) && IS_QUORUM(THOSE(WOULD_CONFIRM), VIEW) -> assert(false) }
+
+    :: WITH_PEER(MAY_TAKE_LOG, take_log(peer, false))
+    :: WITH_PEER(MAY_TAKE_LOG, take_log(peer, true))
+    :: WITH_PEER(MAY_TAKE_CHANGE, take_change(peer))
+    :: WITH_PEER(MAY_MERGE, MERGE(peer, UNMERGED(peer)))
+    :: WITH_PEER(MAY_DROP, memory[peer].retired++)
+    :: WITH_PEER(MAY_ACK, ack(peer))
     od
 }
 
@@ -314,65 +350,68 @@ end:
 inline copy_vote(n, from) {
     scratch = (MUTANT == PROMISE_NOT_COPIED -> 0 : memory[from].promise);
     raise_promise(n, scratch);
-    merge_list(n, (MUTANT == LIST_NOT_COPIED -> 0 : memory[from].version), memory[from].intents);
+    if
+    :: MUTANT != LOG_NOT_COPIED -> take_greater_log(n, from)
+    :: else
+    fi;
     fsync(n)
 }
 
-inline clear_record(record) {
-    record.promise = 0; record.version = 0; record.intents = 0
-}
-
 inline crash(n) {
-    crashes++; end_terms_before(n, 255); copy_record(memory[n], disk[n]);
+    crashes++; end_terms_before(n, 255); copy_replica(memory[n], disk[n]);
     for (i : 0 .. (crashes == CRASHES -> NODES - 1 : -1)) {
-        clear_record(disk[i])
+        clear_replica(disk[i])
     };
     skip
 }
 
 inline wipe(n) {
     wipes++; end_terms_before(n, (MUTANT == LEADS_AFTER_LOSS -> 0 : 255));
-    clear_record(memory[n]); clear_record(disk[n]); store[n] = 0;
+    clear_replica(memory[n]); clear_replica(disk[n]);
     wiped = n; uncopied = 7 & ~BIT(n); unsynced = uncopied
+}
+
+inline sync_with(n) {
+    MERGE(wiped, memory[n].store); fsync(wiped);
+    unsynced = (MUTANT == COPIES_ONE -> 0 : unsynced & ~BIT(n));
+    uncopied = (unsynced -> uncopied : 0); wiped = (unsynced -> wiped : 0)
 }
 
 inline drain() {
     for (i : 0 .. TERMS - 1) {
         if
-        :: terms[i].round && terms[i].round_phase < phase -> end_term(terms[i]) /* its round times out */
+        :: terms[i].role == ELECTS && terms[i].election_phase < phase -> end_term(terms[i]) /* it times out */
         :: else
         fi
     };
     drained = phase; view = phase
 }
 
-#define STORED (store[0] | store[1] | store[2] | store[NODES - 1])
+#define STORED (memory[0].store | memory[1].store | memory[2].store | memory[NODES - 1].store)
 
 inline fill(n) {
-    copy_vote(n, 0); copy_vote(n, 1); copy_vote(n, 2); store[n] = STORED
+    copy_vote(n, 0); copy_vote(n, 1); copy_vote(n, 2); MERGE(n, STORED)
 }
 
-#define LACKS_FIRST(n) HAS(STORED & ~store[n], 0)
-#define LACKS_SECOND(n) HAS(STORED & ~store[n], 1)
+#define LACKS_DELTA(n) (STORED & ~memory[n].store)
 #define MAY_CRASH(n) (crashes < CRASHES)
 #define MAY_WIPE(n) (wipes < WIPES && !unsynced && HAS(WIPED, n))
 #define MAY_COPY(n) HAS(uncopied, n)
-#define MAY_SYNC(n) (HAS(unsynced & ~uncopied, n) && INCLUDES(store[wiped], store[n]))
+#define MAY_SYNC(n) (HAS(unsynced & ~uncopied, n))
 
 active proctype environment() {
     byte peer;
 end:
     do
-    /* A leader's PUT and anti-entropy have the same effect. */
-    :: WITH_PEER(LACKS_FIRST, store[peer] = store[peer] | BIT(0))
-    :: WITH_PEER(LACKS_SECOND, store[peer] = store[peer] | BIT(1))
+    :: WITH_PEER(LACKS_DELTA, MERGE(peer, STORED)) /* anti-entropy, or a read at a majority */
 #if CRASHES
+    :: WITH_PEER(MAY_CRASH, fsync(peer))
     :: WITH_PEER(MAY_CRASH, crash(peer))
 #endif
 #if WIPES
     :: WITH_PEER(MAY_WIPE, wipe(peer))
     :: WITH_PEER(MAY_COPY, copy_vote(wiped, peer); uncopied = uncopied & ~BIT(peer))
-    :: WITH_PEER(MAY_SYNC, unsynced = (MUTANT == COPIES_ONE -> 0 : unsynced & ~BIT(peer)))
+    :: WITH_PEER(MAY_SYNC, sync_with(peer))
 #endif
 #if MOVES
     :: d_step { drained == phase && phase < MOVED && (phase != JOINT || is_filled) -> phase++ }
