@@ -290,15 +290,15 @@ inline take_change(n) {
                      memory[n].retired < MIN(T.retired, INDEX(memory[n].entries)))
 
 /* While a crash can still come, the leader's own positions count only after an fsync, like a follower's. */
-#define MAY_ACK(n) (LEADS && HEARS(n) && memory[n].term == NUMBER && (n != T.node || crashes < CRASHES) && \
-                    (COUNTS(n) || MUTANT == COUNTS_ACK_LATER))
+#define MAY_ACK(n) (LEADS && HEARS(n) && memory[n].term == NUMBER && (n != T.node || crashes < CRASHES))
 
 inline ack(n) {
     scratch = (MUTANT == ACKS_UNSYNCED_LOG -> INDEX(memory[n].entries) + 1 :
                (DURABLE(n, term) == NUMBER -> INDEX(DURABLE(n, entries)) + 1 : 0));
-    T.durable[n] = (scratch > NEXT_COMMIT -> MAX(T.durable[n], scratch) : T.durable[n]);
+    scratch = (scratch > NEXT_COMMIT && (COUNTS(n) || MUTANT == COUNTS_ACK_LATER) -> scratch : 0);
+    T.durable[n] = MAX(T.durable[n], scratch);
 
-    /* The deltas that the follower still has to merge durably. It skips those that it has dropped or never got. */
+    /* A merge counts even if the replica is catching up. The replica skips the deltas that have been retired. */
     scratch = DELTAS(memory[n]) & ~(MUTANT == ACKS_UNSYNCED_MERGE -> memory[n].store : DURABLE(n, store));
     j = MIN(T.commit, INDEX(memory[n].entries));
     do
