@@ -45,7 +45,6 @@ static bool add_key(void *self, struct view leaf_key, struct view sealed) {
     struct view key;
     struct view bytes;
     uint64_t place;
-    uint32_t slot;
     if (!object_place_read(leaf_key, &partition, &place, &key) || !storage_holds_keys(partition)) {
         return false; /* tree nodes follow all keys */
     }
