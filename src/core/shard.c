@@ -1,6 +1,7 @@
 #include "core/shard.h"
 
 #include "consensus/logs.h"
+#include "consensus/open_logs.h"
 #include "consensus/merging.h"
 #include "consensus/vote_copies.h"
 #include "coordinator/bundle.h"
@@ -315,6 +316,7 @@ static struct shard_calls calls_up(void) {
                                 .intercept_lagging = delegation_begin,
                                 .has_delegated_lock = delegation_may_hold_lock,
                                 .is_key_held = coordinator_holds_key,
+                                .log_may_be_ahead = open_log_may_be_ahead,
                                 .write_upkeep = coordinator_write_upkeep,
                                 .keyspaces_changed = keyspaces_changed,
                                 .switch_has_reached = equalizing_has_reached,
@@ -329,7 +331,7 @@ static void requests_init(struct shard *shard) {
     inquiries_init(shard);
     router_init(shard);
     coordinator_init(shard);
-    read_batches_init(shard);
+    read_batches_init(shard, router_route_key);
     delegation_init(shard);
     write_scope_init(shard);
     remote_copies_init(shard);

@@ -2,12 +2,11 @@
 
 #include "base/arena.h"
 #include "base/heap.h"
+#include "base/sort.h"
 #include "shared/storage.h"
 #include "store/object_buffer.h"
 #include "store/seal.h"
 #include "wire/vote_record.h"
-
-#include <stdlib.h>
 
 struct found_record {
     uint32_t slot;
@@ -52,7 +51,8 @@ static int compare_slots(const void *left, const void *right) {
 }
 
 static void sort_sections(struct log_recovery *recovery) {
-    qsort(recovery->records, recovery->count, sizeof(*recovery->records), compare_slots);
+    recovery->records =
+        sort_stable(recovery->records, recovery->count, sizeof(*recovery->records), compare_slots, &recovery->arena);
     for (size_t i = 0; i < recovery->count; i++) {
         struct reader reader = reader_of(recovery->records[i].sections);
         while (reader_left(&reader) > 0) {

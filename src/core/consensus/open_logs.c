@@ -52,6 +52,19 @@ bool open_log_writes_key(const struct shard *shard, struct partition partition, 
     return false;
 }
 
+bool open_log_may_be_ahead(const struct shard *shard, struct partition partition, uint64_t placement_mark,
+                           struct view key) {
+    enum { SEARCHED_BYTES_MAX = 16 * 1024 };
+    const struct keyspace *keyspace = shard->has_leaders ? keyspace_of_key(shard->options.keyspaces, key) : NULL;
+    if (keyspace == NULL || (!keyspace_is_linearizable(keyspace) && !keyspace->is_switching)) {
+        return false;
+    }
+    const struct acceptor *acceptor = acceptor_of(shard, partition);
+    return acceptor == NULL || keyspace->is_switching || ring_phase(shard->ring) != RING_REST ||
+           placement_mark != ring_placement_mark(shard->ring, partition) ||
+           acceptor->log.entry_bytes > SEARCHED_BYTES_MAX || open_log_writes_key(shard, partition, key);
+}
+
 /* Regional keys stay in their region. */
 static bool has_shipped_keys(const struct log_entry *entry) {
     struct reader writes = reader_of(entry->change.writes);

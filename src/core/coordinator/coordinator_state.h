@@ -13,7 +13,16 @@
 enum { CACHE_WRITE_BUCKETS = 4096, UNLOCKED_WRITE_BUCKETS = 1024 };
 
 /* See routing/read_batch.h. */
+struct operation;
+struct origin;
+struct shard;
+
+/* Starts an ordinary read. `is_forwarded`: another node sent it. */
+typedef void read_router(struct shard *shard, const struct operation *operation, const struct origin *origin,
+                         struct partition partition, bool is_forwarded);
+
 struct read_batches {
+    read_router *route_alone;
     struct map by_id;
     struct list all;
     struct buffer gathered; /* an array of reads that have not started */

@@ -753,8 +753,9 @@ static void compare_key(struct shard *shard, const struct source *source, const 
     }
     bool is_same = answer.status == ANSWER_SAME ||
                    (answer.status == ANSWER_ABSENT && digest_equal(key->digest, hash128((struct view){0})));
-    compared->verdicts[compared->count++] =
-        (struct compare_verdict){key->index, is_same && answer.informed && !answer.is_delegated && !answer.is_held};
+    compared->verdicts[compared->count++] = (struct compare_verdict){
+        key->index, is_same && answer.informed && !answer.is_delegated && !answer.is_held &&
+                        !shard->up.log_may_be_ahead(shard, key->partition, key->placement_mark, key->key)};
 }
 
 void replica_compare(struct shard *shard, const struct source *source, struct view body) {

@@ -4,13 +4,15 @@
 #ifndef GRAMME_CORE_ROUTING_CONFIRMING_H
 #define GRAMME_CORE_ROUTING_CONFIRMING_H
 
-#include "routing/relay_state.h"
+#include "ring/ring.h"
 
 struct peer;
+struct shard;
 
-bool confirming_is_offered(const struct shard *shard, const struct relay *relay);
-/* Takes the result of an open try at that peer. Returns false if it must not be used. The relay has then started over
- * without the offer, and may have been freed. */
-bool confirming_accepts(struct shard *shard, struct relay *relay, const struct peer *leader, struct result *result);
+/* `ring` is the one by which the request is forwarded. */
+bool confirming_is_possible(const struct shard *shard, const struct ring *ring, struct partition partition);
+/* Whether the answer of that leader may be used, which has named the counter of its term. */
+bool confirming_accepts(const struct shard *shard, const struct ring *ring, struct partition partition,
+                        const struct peer *leader, uint64_t term_counter);
 
 #endif

@@ -1,12 +1,12 @@
 #include "routing/read_batch.h"
 
+#include "consensus/open_logs.h"
 #include "coordinator/commit_waits.h"
 #include "coordinator/key_lock.h"
 #include "coordinator/participants.h"
 #include "coordinator/read.h"
 #include "handover/handover.h"
 #include "replica/change_times.h"
-#include "routing/router.h"
 #include "handover/router_choice.h"
 #include "links/progress.h"
 #include "queues/item_leases.h"
@@ -29,6 +29,7 @@ struct batched_read {
     uint32_t losses; /* the replica's count of losses when the copy was loaded */
     struct partition partition;
     bool is_forwarded;
+    bool is_linearizable;
     uint8_t needed; /* further confirmations; 0 once the read has left the batch */
     replica_set asked;
     replica_set hedged; /* those of `asked` that were asked later */
@@ -53,8 +54,9 @@ struct read_batch {
 
 static alarm_handler on_alarm;
 
-void read_batches_init(struct shard *shard) {
+void read_batches_init(struct shard *shard, read_router *route_alone) {
     struct read_batches *batches = &shard->coordinator->read_batches;
+    batches->route_alone = route_alone;
     map_init(&batches->by_id, 64);
     list_init(&batches->all);
 }
@@ -72,12 +74,13 @@ static void read_alone(struct shard *shard, struct batched_read *read, uint64_t 
     uint32_t left_ms = read->deadline_ms - (spent_ms < max_ms ? (uint32_t)spent_ms : max_ms);
     const struct operation operation = {
         .kind = OPERATION_READ,
+        .flags = read->is_linearizable ? OPERATION_LINEARIZABLE : 0,
         .key = blob_view(&read->key),
         .deadline_ms = left_ms,
         .stamp_ms = read->is_forwarded ? left_ms : 0,
     };
     load_ended(shard, read->key.size);
-    router_route_key(shard, &operation, &read->origin, read->partition, read->is_forwarded);
+    shard->coordinator->read_batches.route_alone(shard, &operation, &read->origin, read->partition, read->is_forwarded);
     blob_give(&shard->blobs, &read->key);
     blob_give(&shard->blobs, &read->object);
 }
@@ -257,7 +260,18 @@ static bool suits_batch(const struct shard *shard, const struct batched_read *re
     struct view key = blob_view(&read->key);
     return ring_is_owner(shard->ring, read->partition, shard->self) && !may_ask_fallback(shard, read->partition) &&
            replica_is_informed(shard, keyspace_of_key(shard->options.keyspaces, key), read->partition) &&
-           key_lock_find(shard, key) == NULL && !item_leases_exist(shard, key) && !load_step_is_full(shard);
+           key_lock_find(shard, key) == NULL && !item_leases_exist(shard, key) && !load_step_is_full(shard) &&
+           !open_log_may_be_ahead(shard, read->partition, ring_placement_mark(shard->ring, read->partition), key);
+}
+
+/* Only a leader can judge the expiry of a linearizable key (consensus/expiry_time.h). */
+static bool may_expire(struct shard *shard, struct view bytes) {
+    struct object object = {0};
+    bool may = bytes.size > 0 && !object_decode(bytes, &shard->scratch, &object);
+    for (uint32_t i = 0; !may && i < object.value_count; i++) {
+        may = object.values[i].expiry.at.ms != 0;
+    }
+    return may;
 }
 
 static bool choose_quorum(const struct shard *shard, const struct read_batch *batch, struct batched_read *read) {
@@ -274,7 +288,7 @@ static bool load_own_copy(struct shard *shard, struct batched_read *read) {
     struct view object;
     enum storage_status status = replica_load_bytes(shard, read->partition, blob_view(&read->key), &object);
     if ((status != STORAGE_FOUND && status != STORAGE_ABSENT) || object.size > READ_BATCH_OBJECT_BYTES_MAX ||
-        object_bytes_have_collection(object)) {
+        object_bytes_have_collection(object) || (read->is_linearizable && may_expire(shard, object))) {
         return false;
     }
     cache_usage_note(shard, blob_view(&read->key));
@@ -347,8 +361,10 @@ bool read_batches_try_gather(struct shard *shard) {
 bool read_batches_take(struct shard *shard, const struct operation *operation, const struct origin *origin,
                        struct partition partition, bool is_forwarded) {
     struct read_batches *batches = &shard->coordinator->read_batches;
-    bool is_plain_read = operation->kind == OPERATION_READ && operation->flags == 0 && operation->value.size == 0 &&
-                         operation->read_quorum == 0 && operation->primary_read_quorum == 0 && operation->client == 0 &&
+    const bool is_linearizable = operation->flags == OPERATION_LINEARIZABLE && !is_forwarded;
+    bool is_plain_read = operation->kind == OPERATION_READ && (operation->flags == 0 || is_linearizable) &&
+                         operation->value.size == 0 && operation->read_quorum == 0 &&
+                         operation->primary_read_quorum == 0 && operation->client == 0 &&
                          operation->event == KEY_EVENT_NONE && operation->first_try.ns == 0;
     if (!is_plain_read || !batches->is_gathering || operation->key.size > READ_BATCH_KEY_BYTES_MAX ||
         (origin->kind != ORIGIN_CLIENT && origin->kind != ORIGIN_MESSAGE &&
@@ -358,9 +374,9 @@ bool read_batches_take(struct shard *shard, const struct operation *operation, c
     }
     uint32_t replicas = ring_replica_count(shard->ring);
     uint32_t quorum = keyspace_of_key(shard->options.keyspaces, operation->key)->read_quorum;
-    quorum = quorum < replicas ? quorum : replicas;
-    if (quorum < 2) {
-        return false; /* an ordinary read sends no message either */
+    quorum = is_linearizable ? replicas / 2 + 1 : quorum < replicas ? quorum : replicas;
+    if (quorum < 2 || (is_linearizable && quorum > 2)) {
+        return false;
     }
     struct batched_read *read = (void *)buffer_reserve(&batches->gathered, sizeof(*read));
     *read = (struct batched_read){
@@ -369,6 +385,7 @@ bool read_batches_take(struct shard *shard, const struct operation *operation, c
         .deadline_ms = operation->deadline_ms,
         .partition = partition,
         .is_forwarded = is_forwarded,
+        .is_linearizable = is_linearizable,
         .needed = (uint8_t)(quorum - 1),
     };
     buffer_commit(&batches->gathered, sizeof(*read));
@@ -411,6 +428,18 @@ static replica_set awaited_replica(const struct shard *shard, const struct batch
     return 0;
 }
 
+static bool own_copy_still_counts(struct shard *shard, const struct batched_read *read) {
+    struct view object;
+    if (read->losses != shard->replica->losses[read->partition.value]) {
+        return false;
+    }
+    if (!read->is_linearizable) {
+        return true;
+    }
+    const enum storage_status status = replica_load_bytes(shard, read->partition, blob_view(&read->key), &object);
+    return (status == STORAGE_FOUND || status == STORAGE_ABSENT) && view_equal(object, blob_view(&read->object));
+}
+
 static void take_verdicts(struct shard *shard, struct read_batch *batch, struct peer *peer,
                           const struct message_compared *message) {
     bool has_measured = false;
@@ -424,7 +453,7 @@ static void take_verdicts(struct shard *shard, struct read_batch *batch, struct 
             peer_observe_latency(peer, waited_ns(shard, batch, read, replica));
             has_measured = true;
         }
-        if (!message->verdicts[i].is_confirmed || read->losses != shard->replica->losses[read->partition.value]) {
+        if (!message->verdicts[i].is_confirmed || !own_copy_still_counts(shard, read)) {
             hand_over(shard, batch, read);
             continue;
         }

@@ -5,6 +5,11 @@
  *         |               |                     |
  *         +---------------+---------------------+--> anything else: an ordinary read (read.h)
  *
+ * A linearizable key needs no leader here, if two replicas are a majority and the key has no TTL. A committed write is
+ * in the logs of a majority until it is in the stores of a majority (consensus/open_logs.h). So neither replica's log
+ * may have a write of the key, and this replica loads its copy again after the other has answered. A write that was
+ * retired in between is then in one of the two stores.
+ *
  * Invariants:
  * - A batch answers a read only if R replicas that are in sync, this one included, had the same copy after the read
  *   arrived. An ordinary read that asked those replicas would give the same answer.
@@ -14,6 +19,7 @@
 #ifndef GRAMME_CORE_ROUTING_READ_BATCH_H
 #define GRAMME_CORE_ROUTING_READ_BATCH_H
 
+#include "coordinator/coordinator_state.h"
 #include "shared/origin.h"
 
 enum {
@@ -22,7 +28,7 @@ enum {
     READ_BATCH_OBJECT_BYTES_MAX = 2048,
 };
 
-void read_batches_init(struct shard *shard);
+void read_batches_init(struct shard *shard, read_router *route_alone);
 void read_batches_release(struct shard *shard);
 
 /* These two enclose the handling of one piece of input. The second starts the reads that were gathered in between. */

@@ -182,7 +182,8 @@ static bool relay_send(struct shard *shard, struct relay *relay) {
     } else if (!relay->by_mail) {
         attached_copy_add(shard, relay->partition, &message);
         relay_open_attempt(shard, relay, &message.operation);
-        message.sender_confirms = confirming_is_offered(shard, relay);
+        message.sender_confirms = operation_is_linearizable(&operation) && !relay->may_not_confirm &&
+                                  confirming_is_possible(shard, relay->ring, relay->partition);
     }
     message_encode_operation(output, &message);
     relay->tries++;
@@ -535,6 +536,22 @@ static void relay_allow_for_redirect(const struct shard *shard, struct relay *re
     relay->deadline.ns = max_u64(relay->deadline.ns, min_u64(instant_after_ms(relay->deadline, trip_ms).ns, limit.ns));
 }
 
+/* Returns false if the result must not be used. The relay has then started over, and may have been freed. */
+static bool relay_confirms(struct shard *shard, struct relay *relay, const struct peer *leader, struct result *result) {
+    const uint64_t term_counter = result->unconfirmed_term;
+    result->unconfirmed_term = 0;
+    if (term_counter == 0 || confirming_accepts(shard, relay->ring, relay->partition, leader, term_counter)) {
+        return true;
+    }
+    relay->may_not_confirm = true;
+    relay_close(shard, relay, UINT64_MAX);
+    if (!relay_is_resending(relay)) {
+        relay_close_attempt(shard, relay);
+    }
+    relay_start_over(shard, relay, 0);
+    return false;
+}
+
 void router_on_result(struct shard *shard, const struct source *source, struct view body, struct view tagged) {
     struct message_result message;
     if (!message_decode_result(body, &message)) {
@@ -569,7 +586,7 @@ void router_on_result(struct shard *shard, const struct source *source, struct v
     }
     bool is_single = relay->by_mail || relay_inspects(relay, source->lane->peer->member);
     uint64_t try = is_single ? 0 : relay_open_try(relay, source->lane->peer->member);
-    if (try != 0 && !confirming_accepts(shard, relay, peer, &message.result)) {
+    if (try != 0 && !relay_confirms(shard, relay, peer, &message.result)) {
         return;
     }
     if (try != 0 && takes_back_transaction(shard, relay, &message.result)) {

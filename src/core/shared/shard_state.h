@@ -108,6 +108,9 @@ struct shard_calls {
     /* For the answer to another replica's read (routing/delegation.h, coordinator/commit_waits.h). */
     bool (*has_delegated_lock)(const struct shard *shard, struct partition partition, struct view key);
     bool (*is_key_held)(const struct shard *shard, struct view key);
+    /* For the answer to a batched read (consensus/open_logs.h). */
+    bool (*log_may_be_ahead)(const struct shard *shard, struct partition partition, uint64_t placement_mark,
+                             struct view key);
     /* Begins an OPERATION_UPKEEP on the key, unless one is under way. */
     void (*write_upkeep)(struct shard *shard, struct partition partition, struct view key,
                          struct wall_time reclaims_until);

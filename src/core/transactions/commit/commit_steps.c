@@ -1,6 +1,7 @@
 #include "transactions/commit/commit_steps.h"
 
 #include "base/mutant.h"
+#include "base/sort.h"
 #include "consensus/log.h"
 #include "coordinator/region_choice.h"
 #include "links/progress.h"
@@ -9,8 +10,6 @@
 #include "transactions/commit/commit_ids.h"
 #include "transactions/commit/transaction_receipts.h"
 #include "transactions/lock_leases.h"
-
-#include <stdlib.h>
 
 /* A leader asks for the outcome after this long, and so aborts a transaction whose other steps are late. */
 enum { PATIENCE_MS = 300, PATIENCE_DOUBLINGS_MAX = 5, PATIENCE_KEYS_PER_MS = 10, PUBLISHING_MS = 500 };
@@ -63,7 +62,8 @@ static struct partitions sort_partitions(struct shard *shard, const struct trans
         all.firsts[all.count++] = first;
     }
     ENSURE(all.count > 0);
-    qsort((void *)all.firsts, all.count, sizeof(struct transaction_key *), compare_partitions);
+    all.firsts = (struct transaction_key **)sort_stable((void *)all.firsts, all.count, sizeof(struct transaction_key *),
+                                                        compare_partitions, &shard->scratch);
     return all;
 }
 
