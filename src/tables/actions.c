@@ -28,7 +28,7 @@ static struct view bucket_key_of(const struct action *action, struct arena *aren
     return bucket_key(action->table, primary, bucket_of_item(action->table, primary, action->item), arena);
 }
 
-/* Each local index, the outbox and the history have the whole item, and a stream record can have two images. */
+/* Each local index and the history have the whole item, as the outbox may, and a stream record can have two images. */
 uint32_t actions_derived_rows(const struct table *table) {
     uint32_t local_count = 0;
     for (uint32_t i = 1; i < table->index_count; i++) {

@@ -228,7 +228,7 @@ void message_decode_operation_fields(struct view tagged, struct message_operatio
 bool message_decode_result(struct view body, struct message_result *ret_message);
 /* Returns false if the field is missing or malformed. */
 bool message_decode_result_floors(struct view tagged, struct floors *ret_floors);
-/* Sets `work_us`, `delay_us` and `term`. */
+/* Sets `work_us` and `delay_us`. */
 void message_decode_result_fields(struct view tagged, struct result *result);
 bool message_decode_still_working(struct view body, uint64_t *ret_request, uint32_t *ret_extra_ms);
 

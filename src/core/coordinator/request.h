@@ -199,7 +199,7 @@ struct request_agreement {
     size_t bytes;                 /* of that change */
     struct blob result;           /* CONFIRMING: encoded */
     bool has_receipt;             /* CONFIRMING: `result` is the body of an earlier copy's receipt instead */
-    bool is_part;                 /* see agreement_count_as_part() */
+    bool is_part;                 /* see agreement_hold_for_transaction() */
 };
 
 struct request {

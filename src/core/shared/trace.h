@@ -64,7 +64,7 @@ enum trace_kind {
     TRACE_DRAFTED,       /* a transaction has incremented its copy of a counter: key, object, dot */
     TRACE_EXPIRY_SET,    /* a coordinator is about to store an EXPIRE, which has no dot: key, object */
     /* Linearizable keys (consensus/leader.h). */
-    TRACE_VOTED,    /* this replica has granted the peer's ELECT or ACCEPT, which may not be durable yet */
+    TRACE_VOTED,    /* this replica has granted the peer's ELECT or taken its changes, perhaps not yet durably */
     TRACE_AGREED,   /* this leader's commit index has advanced */
     TRACE_PREPARED, /* a leader has appended the entry of a transaction */
 };
