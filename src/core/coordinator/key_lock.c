@@ -68,6 +68,10 @@ bool key_lock_may_pass_transaction(const struct operation *operation) {
     return operation_is_read(operation) && !operation_is(operation, TRAIT_SLEEPS);
 }
 
+bool key_lock_may_read_stale(const struct operation *operation, const struct request *holder) {
+    return holder != NULL && request_is_linearizable(holder) && operation_reads_one_replica(operation);
+}
+
 /* A read also passes a write that has not begun. A client that must see that write waits for its reply first. */
 struct key_lock *key_lock_blocking(const struct shard *shard, const struct operation *operation) {
     struct key_lock *lock = key_lock_find(shard, operation->key);
@@ -75,8 +79,8 @@ struct key_lock *key_lock_blocking(const struct shard *shard, const struct opera
     if (holder == NULL) {
         return lock;
     }
-    if (request_is_linearizable(holder) && operation_reads_one_replica(operation)) {
-        return NULL; /* it may be stale, and the store has only committed writes */
+    if (key_lock_may_read_stale(operation, holder) && !holder->agreement.is_part) {
+        return NULL;
     }
     if (is_unaffected(operation, holder)) {
         return NULL;

@@ -38,6 +38,9 @@ struct request *key_lock_take_next(struct key_lock *lock);
 bool key_lock_lets_reads_pass(const struct request *holder);
 /* Whether the operation can start under such a holder, if it arrived before it or has waited long enough. */
 bool key_lock_may_pass_transaction(const struct operation *operation);
+/* A read of one replica may pass any holder of a linearizable key. But a transaction replies before its leaders hear
+ * the outcome, so the read first waits for a prepared entry, as long as for any commit (commit_waits.h). */
+bool key_lock_may_read_stale(const struct operation *operation, const struct request *holder);
 /* Moves the queued reads that can start under the holder to the list. With `only_overdue`, it leaves those whose wait
  * for commits has not ended. */
 void key_lock_take_passing_reads(struct key_lock *lock, const struct request *holder, bool only_overdue,

@@ -164,7 +164,11 @@ void request_queue_or_enter(struct shard *shard, struct request *request, struct
     }
     if (lock != NULL) {
         request->was_queued = true;
-        list_push_back(&lock->queue, &request->waiting);
+        if (key_lock_may_read_stale(&request->operation, request_find(shard, lock->holder))) {
+            list_push_front(&lock->queue, &request->waiting);
+        } else {
+            list_push_back(&lock->queue, &request->waiting);
+        }
         if (key_lock_may_pass_transaction(&request->operation)) {
             timers_schedule(&shard->timers, &request->hedge.timer, commit_wait_end_of(shard, request));
         }
@@ -280,7 +284,7 @@ void request_start_passing_reads(struct shard *shard, struct view key) {
 /* Behind any other holder the read goes on waiting, and passes if a transaction takes the lock next. */
 void request_end_commit_wait(struct shard *shard, struct request *request) {
     const struct request *holder = key_lock_holder(shard, request->operation.key);
-    if (holder != NULL && key_lock_lets_reads_pass(holder)) {
+    if (holder != NULL && (key_lock_lets_reads_pass(holder) || key_lock_may_read_stale(&request->operation, holder))) {
         list_remove(&request->waiting);
         request_enter(shard, request);
     }

@@ -216,7 +216,7 @@ def test_a_list_that_a_client_begins_during_a_restore_into_an_empty_cluster_is_n
         collect(old, folder)
         with restore_held(new, folder, b"CHECKED") as go_on:
             run(new.nodes[0], [["RPUSH", "jobs", "new"], ["RPUSH", "copied", "old"], ["SET", "count", 5]])
-            result = go_on()
+            result = go_on(code=1)
         assert result["kept"] == 3 and named(result) == {"existing-collections": ["jobs"]}, result
 
 
