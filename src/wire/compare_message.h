@@ -3,9 +3,9 @@
  *     COMPARE  = varint batch, (u8 index, u16 partition, varint placement version, 16-byte digest, sized key)*
  *     COMPARED = varint batch, (u8 index, u8 confirmed)*
  *
- * A replica confirms a key if it is in sync, its copy has that digest, and its log has no write of the key. An absent
- * key has the digest of no bytes. The verdicts of one COMPARE may come in several messages, so each repeats its key's
- * index. */
+ * A replica confirms a key if it is in sync, and its copy has that digest. routing/read_batch.h has further rules for a
+ * linearizable key. An absent key has the digest of no bytes. The verdicts of one COMPARE may come in several messages,
+ * so each repeats its key's index. */
 #ifndef GRAMME_WIRE_COMPARE_MESSAGE_H
 #define GRAMME_WIRE_COMPARE_MESSAGE_H
 

@@ -52,8 +52,13 @@ bool open_log_writes_key(const struct shard *shard, struct partition partition, 
     return false;
 }
 
+bool open_log_pairs_with(const struct shard *shard, struct partition partition, const struct peer *other) {
+    const struct acceptor *acceptor = acceptor_of(shard, partition);
+    return acceptor != NULL && (leader_serves(shard, partition) || node_id_equal(acceptor->promise.node, other->id));
+}
+
 bool open_log_may_be_ahead(const struct shard *shard, struct partition partition, uint64_t placement_mark,
-                           struct view key) {
+                           struct view key, const struct peer *asker) {
     enum { SEARCHED_BYTES_MAX = 16 * 1024 };
     const struct keyspace *keyspace = shard->has_leaders ? keyspace_of_key(shard->options.keyspaces, key) : NULL;
     if (keyspace == NULL || (!keyspace_is_linearizable(keyspace) && !keyspace->is_switching)) {
@@ -62,6 +67,7 @@ bool open_log_may_be_ahead(const struct shard *shard, struct partition partition
     const struct acceptor *acceptor = acceptor_of(shard, partition);
     return acceptor == NULL || keyspace->is_switching || ring_phase(shard->ring) != RING_REST ||
            placement_mark != ring_placement_mark(shard->ring, partition) ||
+           (asker != NULL && !open_log_pairs_with(shard, partition, asker)) ||
            acceptor->log.entry_bytes > SEARCHED_BYTES_MAX || open_log_writes_key(shard, partition, key);
 }
 

@@ -8,6 +8,7 @@
 #include "base/codec.h"
 #include "ring/ring.h"
 
+struct peer;
 struct shard;
 
 /* Returns the partitions of this shard's open logs, in the scratch arena. */
@@ -17,10 +18,14 @@ bool open_log_is_orphaned(const struct shard *shard, struct partition partition)
 /* Whether it has an entry of a transaction, whose other partitions may be ahead of this one. */
 bool open_log_has_transaction(const struct shard *shard, struct partition partition);
 bool open_log_writes_key(const struct shard *shard, struct partition partition, struct view key);
-/* Whether this replica's copy of the key may lack a write of its log, or the partition's replicas may be changing. It
- * is false for a key that has no log. `placement_mark` is that of the replica that asks. */
+/* Whether this replica serves as the leader, or has promised a term of the other. If that holds for each of two
+ * replicas, one is the leader, and the other has promised no greater term. */
+bool open_log_pairs_with(const struct shard *shard, struct partition partition, const struct peer *other);
+/* Whether this replica's copy of the key may lack a write of its log, the partition's replicas may be changing, or this
+ * replica does not pair with `asker`. It is false for a key that has no log. `placement_mark` is that of the replica
+ * that asks, and `asker` is NULL at that replica itself. */
 bool open_log_may_be_ahead(const struct shard *shard, struct partition partition, uint64_t placement_mark,
-                           struct view key);
+                           struct view key, const struct peer *asker);
 /* Since when a write may have been acknowledged that other regions need, and that is not being shipped. 0: none has. */
 struct instant open_logs_oldest_unshipped(const struct shard *shard);
 

@@ -753,14 +753,15 @@ static void compare_key(struct shard *shard, const struct source *source, const 
     }
     bool is_same = answer.status == ANSWER_SAME ||
                    (answer.status == ANSWER_ABSENT && digest_equal(key->digest, hash128((struct view){0})));
-    compared->verdicts[compared->count++] = (struct compare_verdict){
-        key->index, is_same && answer.informed && !answer.is_delegated && !answer.is_held &&
-                        !shard->up.log_may_be_ahead(shard, key->partition, key->placement_mark, key->key)};
+    compared->verdicts[compared->count++] =
+        (struct compare_verdict){key->index, is_same && answer.informed && !answer.is_delegated && !answer.is_held &&
+                                                 !shard->up.log_may_be_ahead(shard, key->partition, key->placement_mark,
+                                                                             key->key, source->lane->peer)};
 }
 
 void replica_compare(struct shard *shard, const struct source *source, struct view body) {
     struct message_compare compare;
-    if (!message_decode_compare(body, &compare)) {
+    if (source->lane == NULL || !message_decode_compare(body, &compare)) {
         shard->replica->refusals++;
         return;
     }

@@ -1,5 +1,6 @@
 #include "routing/read_batch.h"
 
+#include "consensus/acceptor.h"
 #include "consensus/open_logs.h"
 #include "coordinator/commit_waits.h"
 #include "coordinator/key_lock.h"
@@ -25,6 +26,7 @@ struct batched_read {
     struct blob key;
     struct blob object; /* this node's copy; empty if the key is absent */
     struct digest digest;
+    struct term promise; /* this replica's when the copy was loaded, if the key is linearizable */
     uint32_t deadline_ms;
     uint32_t losses; /* the replica's count of losses when the copy was loaded */
     struct partition partition;
@@ -161,7 +163,8 @@ static replica_set choose_replica(const struct shard *shard, const struct read_b
     uint64_t best_rank = UINT64_MAX;
     replica_set best = 0;
     for (uint32_t i = 0; i < count; i++) {
-        if ((read->asked >> i & 1) != 0 || member_index_equal(replicas[i], shard->self)) {
+        if ((read->asked >> i & 1) != 0 || member_index_equal(replicas[i], shard->self) ||
+            (read->is_linearizable && !open_log_pairs_with(shard, read->partition, &shard->peers[replicas[i].value]))) {
             continue;
         }
         uint32_t tie_break = batch->shuffle * (replicas[i].value + 1U);
@@ -261,7 +264,7 @@ static bool suits_batch(const struct shard *shard, const struct batched_read *re
     return ring_is_owner(shard->ring, read->partition, shard->self) && !may_ask_fallback(shard, read->partition) &&
            replica_is_informed(shard, keyspace_of_key(shard->options.keyspaces, key), read->partition) &&
            key_lock_find(shard, key) == NULL && !item_leases_exist(shard, key) && !load_step_is_full(shard) &&
-           !open_log_may_be_ahead(shard, read->partition, ring_placement_mark(shard->ring, read->partition), key);
+           !open_log_may_be_ahead(shard, read->partition, ring_placement_mark(shard->ring, read->partition), key, NULL);
 }
 
 /* Only a leader can judge the expiry of a linearizable key (consensus/expiry_time.h). */
@@ -295,6 +298,9 @@ static bool load_own_copy(struct shard *shard, struct batched_read *read) {
     read->object = blob_copy(&shard->blobs, object);
     read->digest = replica_digest(shard, object);
     read->losses = shard->replica->losses[read->partition.value];
+    if (read->is_linearizable) {
+        read->promise = acceptor_of(shard, read->partition)->promise;
+    }
     return true;
 }
 
@@ -435,6 +441,10 @@ static bool own_copy_still_counts(struct shard *shard, const struct batched_read
     }
     if (!read->is_linearizable) {
         return true;
+    }
+    const struct acceptor *acceptor = acceptor_of(shard, read->partition);
+    if (acceptor == NULL || term_compare(&acceptor->promise, &read->promise) != 0) {
+        return false;
     }
     const enum storage_status status = replica_load_bytes(shard, read->partition, blob_view(&read->key), &object);
     return (status == STORAGE_FOUND || status == STORAGE_ABSENT) && view_equal(object, blob_view(&read->object));

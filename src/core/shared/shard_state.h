@@ -28,6 +28,7 @@ struct claim;
 struct copy;
 struct draft;
 struct open_attempt;
+struct peer;
 struct request;
 struct waiting_write;
 
@@ -110,7 +111,7 @@ struct shard_calls {
     bool (*is_key_held)(const struct shard *shard, struct view key);
     /* For the answer to a batched read (consensus/open_logs.h). */
     bool (*log_may_be_ahead)(const struct shard *shard, struct partition partition, uint64_t placement_mark,
-                             struct view key);
+                             struct view key, const struct peer *asker);
     /* Begins an OPERATION_UPKEEP on the key, unless one is under way. */
     void (*write_upkeep)(struct shard *shard, struct partition partition, struct view key,
                          struct wall_time reclaims_until);
