@@ -44,6 +44,7 @@ static struct cluster_options take_cluster_options(struct player *player, struct
     options.slow_reads = take_option(player, line, "cold-reads", 0) != 0;
     options.notify_flags = take_option(player, line, "events", 0) != 0 ? NOTIFY_ALL | NOTIFY_KEYEVENT : 0;
     options.expiry_queue_bytes = take_option(player, line, "expiry-queue-bytes", 0);
+    options.receipt_bytes = take_option(player, line, "receipt-bytes", 0);
     options.cpu_slowdown = take_option(player, line, "cpu-slowdown", 0);
     options.scan_records = take_option(player, line, "scan-records", 32);
     options.long_write_elements = take_option(player, line, "long-write-elements", 4096);

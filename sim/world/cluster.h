@@ -134,6 +134,7 @@ struct cluster_options {
     size_t memory_limit; /* only for the shared memory budget; 0: none */
     size_t outbox_bytes;
     size_t expiry_queue_bytes; /* 0: the default */
+    size_t receipt_bytes;      /* a shard's budget for receipts; 0: the default */
     uint32_t notify_flags;
     uint32_t node_count;  /* at birth */
     uint32_t spare_count; /* that may join */

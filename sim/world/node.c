@@ -563,6 +563,9 @@ static struct budget budget_of(struct node *node) {
     if (node->cluster->options.expiry_queue_bytes != 0) {
         budget.expiry_queue_bytes = node->cluster->options.expiry_queue_bytes;
     }
+    if (node->cluster->options.receipt_bytes != 0) {
+        budget.receipt_bytes = node->cluster->options.receipt_bytes;
+    }
     return budget;
 }
 
