@@ -434,8 +434,7 @@ static replica_set awaited_replica(const struct shard *shard, const struct batch
     return 0;
 }
 
-static bool own_copy_still_counts(struct shard *shard, const struct batched_read *read) {
-    struct view object;
+static bool own_copy_still_counts(const struct shard *shard, const struct batched_read *read) {
     if (read->losses != shard->replica->losses[read->partition.value]) {
         return false;
     }
@@ -443,11 +442,7 @@ static bool own_copy_still_counts(struct shard *shard, const struct batched_read
         return true;
     }
     const struct acceptor *acceptor = acceptor_of(shard, read->partition);
-    if (acceptor == NULL || term_compare(&acceptor->promise, &read->promise) != 0) {
-        return false;
-    }
-    const enum storage_status status = replica_load_bytes(shard, read->partition, blob_view(&read->key), &object);
-    return (status == STORAGE_FOUND || status == STORAGE_ABSENT) && view_equal(object, blob_view(&read->object));
+    return acceptor != NULL && term_compare(&acceptor->promise, &read->promise) == 0;
 }
 
 static void take_verdicts(struct shard *shard, struct read_batch *batch, struct peer *peer,

@@ -5,13 +5,9 @@
  *         |               |                     |
  *         +---------------+---------------------+--> anything else: an ordinary read (read.h)
  *
- * A linearizable key is batched if two replicas are a majority and the key has no TTL. A committed write is in the logs
- * of a majority until it is in the stores of a majority (consensus/open_logs.h). So neither replica's log may have a
- * write of the key, and this replica loads its copy again after the other has answered. A write that was retired in
- * between is then in one of the two stores.
- *
- * One of the two replicas must be the leader, and the other must have promised no greater term. A transaction unlocks
- * the keys that it has only read before all its writes are in the logs, and only the leader's lock shows such a write.
+ * A linearizable key is batched if two replicas are a majority and the key has no TTL. One of the two must be the
+ * leader, whose lock and log show the writes of its term, and the other must have promised no greater term. A write of
+ * an earlier term is in the leader's store, or in the stores of a majority (consensus/open_logs.h).
  *
  * Invariants:
  * - A batch answers a read only if R replicas that are in sync, this one included, had the same copy after the read

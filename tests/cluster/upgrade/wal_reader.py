@@ -185,4 +185,5 @@ class Wal:
         sections = sections_by_partition(log_records)
         self.vote_formats = {record[0] for record in votes.values()}
         for key, record in votes.items():
-            self.intents += intents_of_log(record, sections[key[-2:]]) if record[0] == LOG_FORMAT else intents_of(record)
+            is_log = record[0] == LOG_FORMAT
+            self.intents += intents_of_log(record, sections[key[-2:]]) if is_log else intents_of(record)

@@ -269,7 +269,8 @@ def write_intents(release):
                 writer.acknowledged = 0
                 writer.commit_next(nodes[0])
             kill_when(lambda: has_each_case() or sum(each.acknowledged for each in writers) >= 4 * TRANSACTIONS_MAX,
-                      nodes, [functools.partial(keep_committing, *pair) for pair in zip(writers, itertools.cycle(nodes))])
+                      nodes, [functools.partial(keep_committing, *pair)
+                              for pair in zip(writers, itertools.cycle(nodes))])
             if has_each_case():
                 break
         counts = collections.Counter(name for name, _ in cases() if name)

@@ -67,7 +67,7 @@ static const struct example {
     {{.kind = OPERATION_REDO, .redo = {REDO_WRITE, 7}}, {13, 0, 2, 7, 0}},
     {{.kind = OPERATION_UPKEEP, .upkeep = {8}}, {2, BIT(27), 0, 8, 0}},
     {{.kind = OPERATION_COMMIT_STEP}, {.kind = 17}},
-    {{.kind = OPERATION_ASK_LEADER, .ask_leader = {9}}, {18, 0, 9, 0, 0}},
+    {{.kind = OPERATION_ASK_LEADER, .ask_leader.partition = 9}, {18, 0, 9, 0, 0}},
     {{.kind = OPERATION_ASK_LEADER, .ask_leader = {9, true}}, {18, 0, 9, 1, 0}},
     {{.kind = OPERATION_INQUIRE}, {19, 0, 0, 0, 0}},
     {{.kind = OPERATION_FLUSH}, {.kind = 5}},
