@@ -83,6 +83,10 @@ struct map_node *map_first(const struct map *map, uint64_t hash) {
     return find(map->buckets[bucket_of(map, hash)], hash);
 }
 
+struct map_node *const *map_bucket(const struct map *map, uint64_t hash) {
+    return &map->buckets[bucket_of(map, hash)];
+}
+
 struct map_node *map_next(const struct map_node *node) {
     return find(node->next, node->hash);
 }

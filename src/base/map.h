@@ -31,6 +31,8 @@ void map_remove(struct map *map, struct map_node *node);                /* must 
 /* The nodes with exactly this hash: first, then the next after one. NULL at the end. */
 struct map_node *map_first(const struct map *map, uint64_t hash);
 struct map_node *map_next(const struct map_node *node);
+/* For prefetching: where the chain with this hash begins. */
+struct map_node *const *map_bucket(const struct map *map, uint64_t hash);
 
 /* Every node, in a deterministic order. Start with cursor {0}; NULL at the end. The node just returned may be removed.
  */

@@ -3,9 +3,10 @@
 #include "base/ensure.h"
 #include "base/pacer.h"
 #include "tree/pointer.h"
+#include "base/prefetch.h"
 #include "tree/records.h"
 
-enum { SLOTS_MIN = 32, CACHE_LINE_BYTES = 64, PREFETCHED_BYTES_MAX = 1024 };
+enum { SLOTS_MIN = 32, PREFETCHED_BYTES_MAX = 1024 };
 
 struct forest *forest_open(struct forest_source source, struct forest_limits limits, struct forest_state state,
                            struct arena *arena) {
@@ -74,9 +75,7 @@ static bool may_be_stored(const struct forest *forest, struct tree_node_id id) {
 
 /* A search reads a node entry by entry, and would otherwise wait for each cache line in turn. */
 static void prefetch_lines(struct view node) {
-    for (size_t at = 0; at < node.size && at < PREFETCHED_BYTES_MAX; at += CACHE_LINE_BYTES) {
-        __builtin_prefetch(node.data + at);
-    }
+    prefetch_bytes(node.data, node.size < PREFETCHED_BYTES_MAX ? node.size : PREFETCHED_BYTES_MAX);
 }
 
 struct forest_record *forest_load(struct forest *forest, struct tree_node_id id) {

@@ -3,6 +3,7 @@
 #include "base/numbers.h"
 #include "consensus/leader.h"
 #include "consensus/log_store.h"
+#include "consensus/lookahead.h"
 #include "consensus/merging.h"
 #include "consensus/stream.h"
 #include "links/lane.h"
@@ -147,13 +148,13 @@ void follower_on_append(struct shard *shard, const struct source *source, struct
         return;
     }
     const struct sender sender = {source, lane->peer, epoch};
-    for (struct append_section section; append_section_read(&sections, &section);) {
-        if (section.partition.value >= ring_partition_count(shard->ring)) {
-            continue;
-        }
-        const enum ack_kind kind = take_section(shard, &sender, &section);
-        if (kind != ACK_FOLLOWS || (section.flags & APPEND_ANSWER) != 0) {
-            answer_at_once(shard, &sender, &section, kind);
+    struct append_section run[LOOKAHEAD_SECTIONS];
+    for (size_t count; (count = lookahead_read_appends(shard, &sections, run)) > 0;) {
+        for (const struct append_section *section = run; section < run + count; section++) {
+            const enum ack_kind kind = take_section(shard, &sender, section);
+            if (kind != ACK_FOLLOWS || (section->flags & APPEND_ANSWER) != 0) {
+                answer_at_once(shard, &sender, section, kind);
+            }
         }
     }
     streams_flush(shard);

@@ -2,6 +2,7 @@
 
 #include "base/numbers.h"
 #include "consensus/log_store.h"
+#include "consensus/lookahead.h"
 #include "consensus/merging.h"
 #include "consensus/sections.h"
 #include "links/lane.h"
@@ -387,9 +388,10 @@ void leaders_on_ack(struct shard *shard, const struct source *source, struct vie
         return;
     }
     progress_peer_moved(shard, source->lane->peer);
-    for (struct ack_section ack; ack_section_read(&sections, &ack);) {
-        if (ack.partition.value < ring_partition_count(shard->ring)) {
-            leader_take_ack(shard, source->lane->peer->member, &ack);
+    struct ack_section run[LOOKAHEAD_SECTIONS];
+    for (size_t count; (count = lookahead_read_acks(shard, &sections, run)) > 0;) {
+        for (size_t i = 0; i < count; i++) {
+            leader_take_ack(shard, source->lane->peer->member, &run[i]);
         }
     }
 }

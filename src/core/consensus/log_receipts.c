@@ -1,6 +1,7 @@
 #include "consensus/log_receipts.h"
 
 #include "base/numbers.h"
+#include "base/prefetch.h"
 
 void log_receipts_init(struct log_receipts *receipts, struct log_memory *memory, struct partition partition) {
     *receipts = (struct log_receipts){.memory = memory, .partition = partition};
@@ -9,18 +10,35 @@ void log_receipts_init(struct log_receipts *receipts, struct log_memory *memory,
 
 /* ---- origins ---- */
 
-static uint64_t hash_of(const struct log_receipts *receipts, struct attempt_id name) {
-    return (name.process + name.number) * UINT64_C(0x9e3779b97f4a7c15) + receipts->partition.value;
+static uint64_t hash_of(struct partition partition, struct attempt_id name) {
+    return (name.process + name.number) * UINT64_C(0x9e3779b97f4a7c15) + partition.value;
 }
 
 static struct log_origin *find_origin(const struct log_receipts *receipts, struct attempt_id id) {
     const struct attempt_id name = attempt_origin_name(id);
-    MAP_FOR_EACH_MATCH (struct log_origin, origin, node, &receipts->memory->origins, hash_of(receipts, name)) {
+    MAP_FOR_EACH_MATCH (struct log_origin, origin, node, &receipts->memory->origins,
+                        hash_of(receipts->partition, name)) {
         if (origin->partition.value == receipts->partition.value && attempt_id_equal(origin->name, name)) {
             return origin;
         }
     }
     return NULL;
+}
+
+void log_receipts_prefetch(const struct log_memory *memory, struct partition partition, struct attempt_id id,
+                           enum receipts_step step) {
+    if (id.number == 0) {
+        return;
+    }
+    const uint64_t hash = hash_of(partition, attempt_origin_name(id));
+    const struct log_origin *origin;
+    if (step == RECEIPTS_BUCKET) {
+        prefetch_bytes((const void *)map_bucket(&memory->origins, hash), 1);
+    } else if (step == RECEIPTS_ORIGIN) {
+        prefetch_bytes(*map_bucket(&memory->origins, hash), sizeof(*origin));
+    } else if ((origin = ITEM_OF(map_first(&memory->origins, hash), struct log_origin, node)) != NULL) {
+        prefetch_bytes(origin->receipts.head.next, sizeof(struct log_receipt));
+    }
 }
 
 static struct log_origin *find_or_add_origin(struct log_receipts *receipts, uint64_t floor, struct attempt_id id) {
@@ -31,7 +49,7 @@ static struct log_origin *find_or_add_origin(struct log_receipts *receipts, uint
             (struct log_origin){.partition = receipts->partition, .name = attempt_origin_name(id), .horizon = floor};
         list_init(&origin->receipts);
         list_push_back(&receipts->origins, &origin->link);
-        map_insert(&receipts->memory->origins, &origin->node, hash_of(receipts, origin->name));
+        map_insert(&receipts->memory->origins, &origin->node, hash_of(receipts->partition, origin->name));
         receipts->origin_count++;
     }
     return origin;

@@ -58,6 +58,11 @@ void log_receipts_clear(struct log_receipts *receipts);
 struct log_receipt *log_receipts_find(const struct log_receipts *receipts, struct attempt_id id);
 uint64_t log_receipts_horizon(const struct log_receipts *receipts, uint64_t floor, struct attempt_id id);
 
+/* Prefetches one step of the way to the receipts of the id's origin (lookahead.h). An id of all zeros has none. */
+enum receipts_step { RECEIPTS_BUCKET, RECEIPTS_ORIGIN, RECEIPTS_OLDEST };
+void log_receipts_prefetch(const struct log_memory *memory, struct partition partition, struct attempt_id id,
+                           enum receipts_step step);
+
 /* ---- for the log's changes. `floor` is the log's. ---- */
 
 /* Does nothing if the id has a receipt, or is up to the horizon and gets no pin. */

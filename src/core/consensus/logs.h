@@ -7,6 +7,7 @@
  *     leader.h         appending, committing and retiring
  *     follower.h       taking a leader's sections, and reporting
  *     stream.h         one message for many partitions
+ *     lookahead.h      prefetching for such a message
  *     log_store.h      one record for many partitions
  *     merging.h        from the log into the store
  *     election.h       how a term begins */
