@@ -31,6 +31,13 @@ enum space_level disk_space_level(const struct disk_space *space) {
     return SPACE_AMPLE;
 }
 
+struct disk_space disk_space_after(struct disk_space space, uint64_t bytes) {
+    space.free_bytes -= smaller(space.free_bytes, bytes);
+    const enum space_level level = disk_space_level(&space);
+    space.level = level > space.level ? level : space.level;
+    return space;
+}
+
 uint64_t disk_space_until(const struct disk_space *space, enum space_level level) {
     if (space->level >= level) {
         return 0;

@@ -33,6 +33,8 @@ struct disk_space {
 
 /* The level for these figures. `space->level` is the previous level, which ends only once there is a margin. */
 enum space_level disk_space_level(const struct disk_space *space);
+/* The figures once that many more bytes are written. The level does not fall. */
+struct disk_space disk_space_after(struct disk_space space, uint64_t bytes);
 /* How much more the store can take before it reaches `level`; UINT64_MAX without a disk. */
 uint64_t disk_space_until(const struct disk_space *space, enum space_level level);
 /* A handoff lets its sender delete, so it may use half of the last reserve. */

@@ -203,10 +203,7 @@ static bool is_behind(const struct store *store) {
 }
 
 struct disk_space store_space_after_backlog(const struct store *store, struct disk_space space, uint32_t shards) {
-    space.free_bytes -= min_u64(space.free_bytes, (uint64_t)group_commit_backlog(&store->group) * shards);
-    const enum space_level level = disk_space_level(&space);
-    space.level = level > space.level ? level : space.level;
-    return space;
+    return disk_space_after(space, (uint64_t)group_commit_backlog(&store->group) * shards);
 }
 
 static void begin_atomic(void *self) {

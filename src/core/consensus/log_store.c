@@ -145,11 +145,18 @@ static enum storage_status write_log_record(struct shard *shard, uint64_t token)
     return status;
 }
 
+/* A backlog from another region could otherwise use up all reserves before the disk is measured again. The other shards
+ * may be writing as much. */
+static void count_against_disk(struct shard *shard, size_t bytes) {
+    shard->load.disk = disk_space_after(shard->load.disk, (uint64_t)bytes * shard->options.shard_count);
+}
+
 /* The sections that storage has refused would leave a gap, so their logs need new vote records. */
 enum storage_status log_store_flush(struct shard *shard, uint64_t token, size_t *ret_bytes) {
     struct log_store *store = shard->log_store;
     enum storage_status status = STORAGE_FOUND;
     *ret_bytes = buffer_size(&store->sections);
+    count_against_disk(shard, *ret_bytes);
     for (struct list_node *node; status != STORAGE_ERROR && (node = list_first(&store->unstored)) != NULL;) {
         status = write_vote(shard, CONTAINER_OF(node, struct acceptor, stored.unstored), DURABILITY_NONE, 0);
         *ret_bytes += buffer_size(&store->record);
