@@ -509,7 +509,8 @@ static void noted_losses_add_up(void **state) {
     } losses[] = {
         {VIEW("\x00\x05key"), VIEW("\x00\x06"), 5, 2},
         {VIEW("\x40\x09tree"), VIEW("\x40\x09trees"), 9, 3},
-        {VIEW("\xbf\xffredo"), VIEW("\xc0\x01vote"), 0, 6},
+        {VIEW("\xbf\xffredo"), VIEW("\xbf\xffredone"), 0x3fff, 4},
+        {VIEW("\xc0\x01vote"), VIEW("\xc0\x02vote"), 1, 6},
     };
     struct folder folder;
     folder_make_in_memory(&folder);
@@ -529,12 +530,25 @@ static void noted_losses_add_up(void **state) {
     folder_remove(&folder);
 }
 
+static void lost_log_records_put_all_partitions_in_doubt(void **state) {
+    (void)state;
+    struct folder folder;
+    folder_make_in_memory(&folder);
+    assert_true(rocksdb_leaf_close(leaf_open(&folder)));
+    assert_true(damage_note_lost_range(folder.database, VIEW("\xbf\xffredo"), VIEW("\xc0\x01vote"), ""));
+    struct rocksdb_leaf *leaf = leaf_open(&folder);
+    assert_true(doubt_of(leaf).is_total);
+    assert_true(rocksdb_leaf_close(leaf));
+    folder_remove(&folder);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_name_that_a_crash_left_is_not_written_to),
         cmocka_unit_test(one_block_is_lost_and_nothing_older_comes_up),
         cmocka_unit_test(several_blocks_are_found_at_once),
         cmocka_unit_test(noted_losses_add_up),
+        cmocka_unit_test(lost_log_records_put_all_partitions_in_doubt),
         cmocka_unit_test(a_large_value_goes_alone),
         cmocka_unit_test(a_compaction_that_fails_is_mended),
         cmocka_unit_test(any_part_of_a_table_may_be_damaged),

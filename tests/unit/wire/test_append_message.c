@@ -2,6 +2,7 @@
 #include "wire/append_message.h"
 
 #include "assert_bytes.h"
+#include "wire/log_format.h"
 
 static bool is_append(struct view bytes) {
     struct reader reader = reader_of(bytes);
@@ -23,7 +24,7 @@ static void sections_of_an_append_come_back(void **state) {
     (void)state;
     const struct append_section sent[] = {
         {{1}, APPEND_URGENT, 2, 3, 4, 9, 8, 6, {0, 0}, VIEW("changes")},
-        {{4095}, APPEND_WHOLE | APPEND_HAS_ROOT, UINT64_MAX, 300, 400, INT64_MAX, 700, 0, {5, 6}, {0}},
+        {{4095}, APPEND_WHOLE | APPEND_HAS_ROOT, LOG_COUNTER_MAX, 300, 400, LOG_COUNTER_MAX, 700, 0, {5, 6}, {0}},
     };
     struct buffer bytes = {0};
     struct append_section read;
@@ -47,6 +48,7 @@ static void impossible_sections_of_an_append_are_refused(void **state) {
     (void)state;
     const struct append_section impossible[] = {
         {.term = 0},
+        {.term = LOG_COUNTER_MAX + 1},
         {.term = 1, .flags = 2 * APPEND_HAS_ROOT},
         {.term = 1, .index = (uint64_t)INT64_MAX + 1},
         {.term = 1, .commit = 4, .retired = 5},
