@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(Gramme VERSION 0.6.0 LANGUAGES C)
 
 option(GRAMME_PURE_ONLY "Build only the layers that need neither RocksDB nor libuv" OFF)

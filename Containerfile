@@ -1,9 +1,13 @@
 # podman build -t gramme:0.6.0 .      or      docker build -f Containerfile -t gramme:0.6.0 .
 ARG BASE=debian:12-slim
+ARG MICROMAMBA=mambaorg/micromamba:2
+
+FROM ${MICROMAMBA} AS micromamba
 
 FROM ${BASE} AS build
 WORKDIR /build/gramme
-COPY scripts/install-dependencies scripts/
+COPY --from=micromamba /bin/micromamba /usr/local/bin/
+COPY scripts/install-dependencies scripts/install-toolchain scripts/
 RUN scripts/install-dependencies --to-package
 COPY . .
 RUN make deb

@@ -15,6 +15,9 @@ COMMANDS ?= 1000000
 PREFIX ?= /usr/local
 DESTDIR ?=
 
+# scripts/install-toolchain puts here the tools that the machine lacks.
+export PATH := $(CURDIR)/build/toolchain/bin:$(PATH)
+
 build:
 	@scripts/install-dependencies --to-run
 	@scripts/build release gramme gramme-sim
@@ -130,10 +133,11 @@ COMMIT_OF_0.4.0 = 9f6ddf4f
 COMMIT_OF_0.5.0 = b9fd5b0e
 COMMIT_OF_0.6.0 = fc5cfa2e
 
+# These releases rely on `= {0}` clearing a whole union, as it did with the compilers of their time.
 build/%/build/release/gramme:
 	@mkdir -p build/$*
 	@git archive $(COMMIT_OF_$*) | tar -x -C build/$*
-	@build/$*/scripts/build release gramme
+	@CFLAGS=-fzero-init-padding-bits=unions GRAMME_STRICT=OFF build/$*/scripts/build release gramme
 
 soak: dependencies build
 	@scripts/run-script tests/cluster/workloads/soak.py $(SOAK_SECONDS)

@@ -3,7 +3,6 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,7 +17,7 @@ enum { SLEEP_MIN_US = 2000, KERNEL_SIGNAL_SET_BYTES = 8 };
 static struct probe {
     _Atomic uint64_t longest_turn_us;
     _Atomic uint64_t sleep_factor; /* a thread sleeps that many times as long as it has worked */
-} * probe;
+} *probe;
 
 __attribute__((constructor)) static void map_probe(void) {
     char path[PATH_MAX];
@@ -36,8 +35,8 @@ __attribute__((constructor)) static void map_probe(void) {
 }
 
 static void end_turn(void) {
-    static _Thread_local uint64_t polled_us;
-    static _Thread_local uint64_t debt_us;
+    static thread_local uint64_t polled_us;
+    static thread_local uint64_t debt_us;
     struct timespec used;
     (void)clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
     const uint64_t used_us = (uint64_t)used.tv_sec * 1000000 + (uint64_t)used.tv_nsec / 1000;

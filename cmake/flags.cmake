@@ -1,6 +1,11 @@
 # Compiler flags for every target of the project.
 
-set(CMAKE_C_STANDARD 17)
+if(CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_C_COMPILER_VERSION VERSION_LESS 16 OR
+   CMAKE_C_COMPILER_ID STREQUAL "Clang" AND CMAKE_C_COMPILER_VERSION VERSION_LESS 22)
+    message(FATAL_ERROR "Gramme needs GCC 16 or Clang 22, but ${CMAKE_C_COMPILER} is ${CMAKE_C_COMPILER_VERSION}")
+endif()
+
+set(CMAKE_C_STANDARD 23)
 set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS OFF)
 
@@ -21,8 +26,12 @@ endif()
 add_compile_definitions(_GNU_SOURCE GRAMME_VERSION="${PROJECT_VERSION}")
 add_compile_options(
     -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wstrict-prototypes -Wmissing-prototypes
+    # Integer constants are declared as unnamed enums, and are meant to mix with doubles.
+    $<$<C_COMPILER_ID:Clang>:-Wno-enum-float-conversion>
     $<$<BOOL:${GRAMME_WERROR}>:-Werror>
     -fno-omit-frame-pointer
+    # Without this, GCC's `= {0}` clears only the first member of a union.
+    $<$<C_COMPILER_ID:GNU>:-fzero-init-padding-bits=unions>
     # __FILE__ in a failed assertion is then the path in the repository, wherever it was built.
     -fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=)
 

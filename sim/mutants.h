@@ -2,8 +2,6 @@
 #ifndef GRAMME_SIM_MUTANTS_H
 #define GRAMME_SIM_MUTANTS_H
 
-#include <stdbool.h>
-
 #define MUTANT_LIST(X)                                                                                                 \
     X(ACK_BEFORE_DURABLE, "ack-before-durable", "a replica acknowledges before its batch is durable")                  \
     X(REUSE_DOT, "reuse-dot", "a restarted replica goes on with the actor of the run before and a counter from one")   \

@@ -2,7 +2,6 @@
 #ifndef GRAMME_SIM_NAME_LISTS_H
 #define GRAMME_SIM_NAME_LISTS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct name_list {

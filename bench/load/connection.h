@@ -10,7 +10,6 @@
 #include "load/tally.h"
 
 #include <netinet/in.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -11,7 +11,6 @@
 #include "load/connection.h"
 #include "load/reply.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -54,9 +54,9 @@ static const char usage[] =
     "SIGUSR1 ends a run with --seconds early, and the results are printed as usual.\n"
     "Exit codes: 0 done, 1 failure, 2 usage, 4 no target reachable, 5 a record is missing or different.\n";
 
-static _Noreturn void refuse(const char *format, ...) __attribute__((format(printf, 1, 2)));
+[[noreturn]] static void refuse(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
-static _Noreturn void refuse(const char *format, ...) {
+[[noreturn]] static void refuse(const char *format, ...) {
     va_list arguments;
     va_start(arguments, format);
     fprintf(stderr, "gramme-load: ");

@@ -5,7 +5,6 @@
 #include "load/engine.h"
 #include "load/key_choice.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-static _Noreturn void fail(const char *path) {
+[[noreturn]] static void fail(const char *path) {
     fprintf(stderr, "gramme-load: %s: %s\n", path, strerror(errno));
     exit(1);
 }

@@ -7,7 +7,6 @@
 #ifndef GRAMME_BENCH_LOAD_RECORDS_H
 #define GRAMME_BENCH_LOAD_RECORDS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -38,7 +37,7 @@ struct key_set {
         const char *key;
         size_t key_bytes;
         bool is_found;
-    } * entries;
+    } *entries;
     size_t capacity;
     size_t count;
     size_t found;

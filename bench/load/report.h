@@ -5,7 +5,6 @@
 #include "load/histogram.h"
 #include "load/tally.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 

@@ -2,7 +2,6 @@
 #ifndef GRAMME_BENCH_PLACEMENT_FIGURE_H
 #define GRAMME_BENCH_PLACEMENT_FIGURE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
 

@@ -5,8 +5,6 @@
 
 #include "placement/keys.h"
 
-#include <stdbool.h>
-
 enum strategy {
     STRATEGY_TOKENS = 1, /* T random tokens per node; they cut the ring */
     STRATEGY_RANGES = 2, /* T random tokens per node; the ring is cut into equal ranges */

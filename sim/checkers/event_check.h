@@ -6,7 +6,6 @@
 #ifndef GRAMME_SIM_CHECKERS_EVENT_CHECK_H
 #define GRAMME_SIM_CHECKERS_EVENT_CHECK_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { EVENT_KEY_WRITES = 4, EVENT_SUBSCRIBERS = 2 };

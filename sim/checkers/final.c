@@ -461,7 +461,7 @@ struct tree_check {
         const struct key_record *key;
         uint64_t generation;
         int64_t unused_nodes;
-    } * parts;
+    } *parts;
     uint32_t part_count;
     bool has_orphans;
     uint32_t node;

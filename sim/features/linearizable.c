@@ -23,11 +23,11 @@ enum {
 };
 enum { JITTER_MS = 4, PATIENCE_MS = 6000, RETRY_MS = 100, RECOVERY_S = 30 };
 
-_Static_assert(ROUND_DOUBTS + MODEL_CONNECTIONS < HISTORY_DOUBTS_MAX, "each client may add one more write in doubt");
-_Static_assert(ROUND_CALLS + MODEL_ROWS * MODEL_FIELDS + MODEL_ITEMS + 2 * MODEL_LISTS + HISTORY_DOUBTS_MAX -
-                       ROUND_DOUBTS <=
-                   CONNECTION_CALLS_MAX,
-               "the final reads and pops must fit");
+static_assert(ROUND_DOUBTS + MODEL_CONNECTIONS < HISTORY_DOUBTS_MAX, "each client may add one more write in doubt");
+static_assert(ROUND_CALLS + MODEL_ROWS * MODEL_FIELDS + MODEL_ITEMS + 2 * MODEL_LISTS + HISTORY_DOUBTS_MAX -
+                      ROUND_DOUBTS <=
+                  CONNECTION_CALLS_MAX,
+              "the final reads and pops must fit");
 
 /* Faults strike just after a node has traced one of these steps of a write. */
 static const enum trace_kind ambushed_steps[] = {TRACE_STAMPED, TRACE_STORED, TRACE_VOTED, TRACE_AGREED,

@@ -362,6 +362,8 @@ static void check(struct feature_run *run, void *state) {
 const struct feature small_disks_feature = {
     .name = "small-disks",
     .state_bytes = sizeof(struct small_disks),
-    .phases =
-        {[FEATURE_CONFIGURE] = configure, [FEATURE_START] = start, [FEATURE_STOP] = stop, [FEATURE_CHECK] = check},
+    .phases = {[FEATURE_CONFIGURE] = configure,
+               [FEATURE_START] = start,
+               [FEATURE_STOP] = stop,
+               [FEATURE_CHECK] = check},
 };

@@ -7,7 +7,6 @@
 #ifndef GRAMME_SIM_SERIAL_MODEL_H
 #define GRAMME_SIM_SERIAL_MODEL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { MODEL_CONNECTIONS = 6, MODEL_ROWS = 6, MODEL_FIELDS = 2, MODEL_LISTS = 2, MODEL_ITEMS = 24 };

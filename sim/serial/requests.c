@@ -57,8 +57,8 @@ static const struct command ttl_commands[] = {
     {KEY_LIST, STEP_EXPIRE_LIST, "PEXPIRE K T"},
 };
 
-_Static_assert(STRING_ROWS + KEY_SORTED_SET == MODEL_ROWS, "each type of collection has one row, after the strings");
-_Static_assert(SERIAL_BLOCK_MS == 600, "the template of BLPOP has this timeout");
+static_assert(STRING_ROWS + KEY_SORTED_SET == MODEL_ROWS, "each type of collection has one row, after the strings");
+static_assert(SERIAL_BLOCK_MS == 600, "the template of BLPOP has this timeout");
 
 /* Runs the commands in its arguments, each of which ends with a semicolon. */
 #define SCRIPT                                                                                                         \

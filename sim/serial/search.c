@@ -21,8 +21,8 @@ struct prefix {
 };
 
 /* A set of optional events has a bit for the expiries of each key, and then one for each call in doubt. */
-_Static_assert(MODEL_KEYS + HISTORY_DOUBTS_MAX <= 32, "a set of optional events has 32 bits");
-_Static_assert(MODEL_CONNECTIONS + HISTORY_DOUBTS_MAX <= MODEL_WATCHERS, "each call in doubt has a watcher");
+static_assert(MODEL_KEYS + HISTORY_DOUBTS_MAX <= 32, "a set of optional events has 32 bits");
+static_assert(MODEL_CONNECTIONS + HISTORY_DOUBTS_MAX <= MODEL_WATCHERS, "each call in doubt has a watcher");
 
 struct task {
     struct prefix prefix;

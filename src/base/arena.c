@@ -4,7 +4,6 @@
 #include "base/pacer.h"
 #include "base/poison.h"
 
-#include <stdalign.h>
 #include <stdlib.h>
 
 enum {

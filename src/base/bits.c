@@ -1,5 +1,7 @@
 #include "base/bits.h"
 
+#include <stdckdint.h>
+
 enum { WORD_BITS = 64, WORD_BYTES = 8 };
 
 /* ---- ranges ---- */
@@ -113,7 +115,7 @@ bool bits_fit(struct bit_field field, int64_t number, enum bit_overflow overflow
 
 bool bits_add(struct bit_field field, int64_t before, int64_t addend, enum bit_overflow overflow, int64_t *ret) {
     int64_t sum;
-    bool is_beyond = __builtin_add_overflow(before, addend, &sum);
+    bool is_beyond = ckd_add(&sum, before, addend);
     return settle(field, sum, !is_beyond ? 0 : addend > 0 ? 1 : -1, overflow, ret);
 }
 

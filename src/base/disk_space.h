@@ -11,7 +11,6 @@
 #ifndef GRAMME_BASE_DISK_SPACE_H
 #define GRAMME_BASE_DISK_SPACE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum space_level {

@@ -22,7 +22,7 @@ static void append(struct message *message, const char *text) {
 }
 
 /* No stdio: a failed assertion may find locks and heap in any state. */
-_Noreturn void ensure_failed(const char *expression, const char *file, int line) {
+[[noreturn]] void ensure_failed(const char *expression, const char *file, int line) {
     uint8_t digits[DECIMAL_BYTES_MOST + 1] = {0};
     (void)decimal_store(digits, (unsigned)line);
 

@@ -3,7 +3,7 @@
 #ifndef GRAMME_BASE_ENSURE_H
 #define GRAMME_BASE_ENSURE_H
 
-_Noreturn void ensure_failed(const char *expression, const char *file, int line);
+[[noreturn]] void ensure_failed(const char *expression, const char *file, int line);
 
 #define ENSURE(expression)                                                                                             \
     ((__builtin_expect(!!(expression), 1)) ? (void)0 : ensure_failed(#expression, __FILE__, __LINE__))

@@ -3,8 +3,6 @@
 #ifndef GRAMME_BASE_FIBER_H
 #define GRAMME_BASE_FIBER_H
 
-#include <stdbool.h>
-
 struct fiber;
 
 /* The function starts at the first fiber_resume(). */

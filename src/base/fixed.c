@@ -4,6 +4,8 @@
 #include "base/decimal.h"
 #include "base/float_text.h"
 
+#include <stdckdint.h>
+
 enum { PLACES = 17 };
 
 /* The digits behind the point, as parts. */
@@ -65,7 +67,7 @@ bool fixed_add(struct fixed a, struct fixed b, struct fixed *ret) {
     int64_t parts = a.parts + b.parts;
     int64_t carry = parts >= FIXED_PARTS ? 1 : 0;
     int64_t whole;
-    if (__builtin_add_overflow(a.whole, b.whole, &whole) || __builtin_add_overflow(whole, carry, &whole)) {
+    if (ckd_add(&whole, a.whole, b.whole) || ckd_add(&whole, whole, carry)) {
         return false;
     }
     *ret = (struct fixed){whole, parts - carry * FIXED_PARTS};

@@ -6,7 +6,6 @@
 #ifndef GRAMME_BASE_GEOHASH_H
 #define GRAMME_BASE_GEOHASH_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

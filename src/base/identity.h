@@ -2,18 +2,17 @@
 #ifndef GRAMME_BASE_IDENTITY_H
 #define GRAMME_BASE_IDENTITY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 
 /* Random, persistent name of a node: 128 bits, written as 32 hexadecimal digits. */
 struct node_id {
-    uint8_t bytes[16];
+    [[gnu::nonstring]] uint8_t bytes[16];
 };
 
 /* Random name of a cluster, fixed at its birth. */
 struct cluster_id {
-    uint8_t bytes[16];
+    [[gnu::nonstring]] uint8_t bytes[16];
 };
 
 /* CRC16/XMODEM of the key, or of its {hashtag}, modulo 16384 (Redis Cluster specification). */

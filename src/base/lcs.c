@@ -1,5 +1,7 @@
 #include "base/lcs.h"
 
+#include <stdckdint.h>
+
 enum { WORD_BITS = 64, BYTE_VALUES = 256 };
 
 static size_t words_of(struct view b) {
@@ -26,8 +28,8 @@ static void next_row(const uint64_t *before, const uint64_t *places, uint64_t *r
         uint64_t kept = before[word];
         uint64_t met = kept & places[word];
         uint64_t sum;
-        bool overflows = __builtin_add_overflow(kept, met, &sum);
-        overflows = __builtin_add_overflow(sum, carry, &sum) || overflows;
+        bool overflows = ckd_add(&sum, kept, met);
+        overflows = ckd_add(&sum, sum, carry) || overflows;
         row[word] = sum | (kept & ~places[word]);
         carry = overflows ? 1 : 0;
     }

@@ -4,7 +4,6 @@
 
 #include "base/ensure.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct list_node {
@@ -17,7 +16,7 @@ struct list {
 };
 
 /* The structure of which `pointer` is the member. */
-#define CONTAINER_OF(pointer, type, member) ((type *)(void *)((char *)(pointer)-offsetof(type, member)))
+#define CONTAINER_OF(pointer, type, member) ((type *)(void *)((char *)(pointer) - offsetof(type, member)))
 
 static inline void list_init(struct list *list) {
     list->head.next = &list->head;

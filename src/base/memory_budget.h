@@ -9,7 +9,6 @@
 #define GRAMME_BASE_MEMORY_BUDGET_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

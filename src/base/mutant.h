@@ -3,8 +3,6 @@
 #ifndef GRAMME_BASE_MUTANT_H
 #define GRAMME_BASE_MUTANT_H
 
-#include <stdbool.h>
-
 #ifdef GRAMME_MUTANTS
 /* That build includes their catalogue, sim/mutants.h, in every file. */
 #define MUTANT(name) (mutant_active == MUTANT_##name)

@@ -3,7 +3,6 @@
 #include "base/ensure.h"
 #include "base/poison.h"
 
-#include <stdalign.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -3,7 +3,6 @@
 #ifndef GRAMME_BASE_RNG_H
 #define GRAMME_BASE_RNG_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -2,6 +2,8 @@
 
 #include "base/utf8.h"
 
+#include <stdckdint.h>
+
 struct unit {
     const char *names[7];
     uint64_t value;
@@ -67,8 +69,8 @@ static bool read_quantity(struct view text, const struct unit *units, uint64_t a
     }
     uint64_t number = 0;
     uint64_t value = text.size == 0 ? alone : value_of(text, units);
-    return value != 0 && view_to_uint64(whole, &number) && !__builtin_mul_overflow(number, value, ret) &&
-           !__builtin_add_overflow(*ret, value * hundredths / 100, ret);
+    return value != 0 && view_to_uint64(whole, &number) && !ckd_mul(ret, number, value) &&
+           !ckd_add(ret, *ret, value * hundredths / 100);
 }
 
 bool size_from_text(struct view text, uint64_t *ret_bytes) {

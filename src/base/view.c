@@ -2,6 +2,8 @@
 
 #include "base/ascii.h"
 
+#include <stdckdint.h>
+
 bool view_equal_ignoring_case(struct view a, struct view b) {
     if (a.size != b.size) {
         return false;
@@ -35,8 +37,7 @@ bool view_to_uint64(struct view view, uint64_t *ret) {
         if (digit > 9) {
             return false;
         }
-        if (__builtin_mul_overflow(value, (uint64_t)10, &value) ||
-            __builtin_add_overflow(value, (uint64_t)digit, &value)) {
+        if (ckd_mul(&value, value, (uint64_t)10) || ckd_add(&value, value, (uint64_t)digit)) {
             return false;
         }
     }

@@ -3,7 +3,6 @@
 #ifndef GRAMME_BASE_VIEW_H
 #define GRAMME_BASE_VIEW_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>

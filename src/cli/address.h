@@ -3,7 +3,6 @@
 #ifndef GRAMME_CLI_ADDRESS_H
 #define GRAMME_CLI_ADDRESS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { ADDRESS_HOST_SIZE = 256, ADDRESS_TEXT_SIZE = ADDRESS_HOST_SIZE + 8 };

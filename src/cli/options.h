@@ -5,7 +5,6 @@
 #include "cli/address.h"
 #include "cli/command.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -51,7 +51,7 @@ static bool prepare_child(const struct process_options *options, int pipes[PIPE_
            dup2(is_service ? options->log : pipes[PROCESS_ERRORS][1], STDERR_FILENO) >= 0;
 }
 
-_Noreturn static void become_child(const struct process_options *options, int pipes[PIPE_COUNT][2], pid_t parent) {
+[[noreturn]] static void become_child(const struct process_options *options, int pipes[PIPE_COUNT][2], pid_t parent) {
     sigset_t none;
     (void)sigemptyset(&none);
     (void)sigprocmask(SIG_SETMASK, &none, NULL);

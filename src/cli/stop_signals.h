@@ -3,8 +3,6 @@
 #ifndef GRAMME_CLI_STOP_SIGNALS_H
 #define GRAMME_CLI_STOP_SIGNALS_H
 
-#include <stdbool.h>
-
 void stop_signals_defer(void);
 bool stop_signals_have_come(void);
 /* Ends the process if a signal has come. */

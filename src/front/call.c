@@ -161,9 +161,9 @@ bool call_value_fits(struct call *call, struct view value) {
     return false;
 }
 
-_Static_assert(LIMIT_KEY_BYTES == 65536 && DATABASE_MARK_BYTES == 8 && LIMIT_VALUE_BYTES == 16777216 &&
-                   LIMIT_REPLICAS == 7,
-               "these numbers are said in words");
+static_assert(LIMIT_KEY_BYTES == 65536 && DATABASE_MARK_BYTES == 8 && LIMIT_VALUE_BYTES == 16777216 &&
+                  LIMIT_REPLICAS == 7,
+              "these numbers are said in words");
 
 bool call_quorum(struct call *call, size_t option, uint8_t *ret) {
     int64_t quorum = 0;

@@ -12,16 +12,14 @@ struct command_part {
     size_t count;
 };
 
-#define PART_OF_ROWS(rows)                                                                                             \
-    { (rows), sizeof(rows) / sizeof((rows)[0]) }
+#define PART_OF_ROWS(rows) {(rows), sizeof(rows) / sizeof((rows)[0])}
 
-#define NOTE_OF_REGION "Covers [the whole region](../guide/compatibility.md#commands-for-the-whole-server)."
+#define NOTE_OF_REGION     "Covers [the whole region](../guide/compatibility.md#commands-for-the-whole-server)."
 
 #define HELP_OF(parent, flags)                                                                                         \
-    {                                                                                                                  \
-        "help", run_help, 2, ANY_FLAGS | (flags), GROUP_SERVER, NO_KEYS, NULL, "5.0.0", "Lists the subcommands",       \
-            UNDOCUMENTED, PART_OF(parent)                                                                              \
-    }
+    {"help",         run_help, 2,       ANY_FLAGS | (flags),     GROUP_SERVER,                                         \
+     NO_KEYS,        NULL,     "5.0.0", "Lists the subcommands", UNDOCUMENTED,                                         \
+     PART_OF(parent)}
 
 #define COST_KEYS       "O(N) for N keys"
 #define COST_BYTES      "O(N) for a value of N bytes"

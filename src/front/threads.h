@@ -15,10 +15,9 @@ enum redis_mode call_redis_mode(const struct call *call);
 
 /* A kind of pending command that asks, with its own finish(). */
 #define ASKS_THREADS(own_finish)                                                                                       \
-    { .gather = threads_gather, .next = threads_next, .finish = (own_finish), .is_alone = true }
+    {.gather = threads_gather, .next = threads_next, .finish = (own_finish), .is_alone = true}
 /* The same for call_ask_all_threads(). */
-#define ASKS_ALL_THREADS(own_finish)                                                                                   \
-    { .gather = threads_gather_all, .finish = (own_finish), .is_alone = true }
+#define ASKS_ALL_THREADS(own_finish) {.gather = threads_gather_all, .finish = (own_finish), .is_alone = true}
 
 /* The kinds of a command for call_ask_server(). It goes on if its client leaves, so that it is not left half done. */
 struct server_kinds {

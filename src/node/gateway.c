@@ -37,7 +37,7 @@ static void reply(void *self, int status, struct view json) {
 }
 
 static const char *refusal_of(const struct gateway *gateway, struct view json) {
-    _Static_assert(REQUEST_BYTES_MAX == 24 * 1024 * 1024, "the error below names the limit");
+    static_assert(REQUEST_BYTES_MAX == 24 * 1024 * 1024, "the error below names the limit");
     if (json.size > REQUEST_BYTES_MAX) {
         return "ERR a DynamoDB request can have at most 24 MiB";
     }

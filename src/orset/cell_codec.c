@@ -31,7 +31,7 @@ enum {
 
 #define MS_MAX (UINT64_MAX >> COUNTER_BITS)
 
-_Static_assert(FIELD_EXPIRY_MS_MAX + 1 == UINT64_C(1) << (TTL_RULE_SHIFT - 1), "the rule follows the expiry time");
+static_assert(FIELD_EXPIRY_MS_MAX + 1 == UINT64_C(1) << (TTL_RULE_SHIFT - 1), "the rule follows the expiry time");
 
 /* ---- the table of writers ---- */
 

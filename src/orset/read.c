@@ -58,7 +58,7 @@ static bool read_score(struct orset *set, const struct tree_cursor *cursor, stru
     return true;
 }
 
-_Static_assert((int)VALUE_FIELD == (int)KIND_FIRST, "the ranks of fields are ranks in the whole tree");
+static_assert((int)VALUE_FIELD == (int)KIND_FIRST, "the ranks of fields are ranks in the whole tree");
 
 static uint64_t read_lasting_fields(struct orset *set, uint64_t rank, uint64_t count,
                                     struct named_element *ret_elements) {

@@ -14,7 +14,7 @@ enum {
     HAS_CLOSED = 0x80,
 };
 
-_Static_assert((int)KIND_LAST <= (int)KIND_MASK, "a kind shares its byte with the flags");
+static_assert((int)KIND_LAST <= (int)KIND_MASK, "a kind shares its byte with the flags");
 
 static bool ttl_wins(const struct ttl *a, const struct ttl *b) {
     if (a->stamp.value != b->stamp.value) {

@@ -382,7 +382,7 @@ static const char *set(struct keyspace_table *table, const struct keyspace_chang
     struct keyspace *keyspace = find(table, keyspace_prefix(said));
     if (keyspace == NULL) {
         if (table->count == LIMIT_KEYSPACES) {
-            _Static_assert(LIMIT_KEYSPACES == 64, "the error below names the limit");
+            static_assert(LIMIT_KEYSPACES == 64, "the error below names the limit");
             return "ERR too many keyspaces: the limit is 64, including the default one; remove one first";
         }
         const struct keyspace *around = keyspace_of_name(table, keyspace_prefix(said));

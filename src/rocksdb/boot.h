@@ -3,8 +3,6 @@
 #ifndef GRAMME_ROCKSDB_BOOT_H
 #define GRAMME_ROCKSDB_BOOT_H
 
-#include <stdbool.h>
-
 /* False where nothing was noted, or where the kernel doesn't tell. */
 bool boot_is_another(const char *folder);
 /* Durably: the store is open now. */

@@ -8,7 +8,6 @@
 #ifndef GRAMME_ROCKSDB_DESCRIPTORS_H
 #define GRAMME_ROCKSDB_DESCRIPTORS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { DESCRIPTORS_FIRST_HANDLE = 1 << 30 };

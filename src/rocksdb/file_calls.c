@@ -31,9 +31,9 @@ extern const char program_end[] __asm__("etext");
 
 enum { READ_BYTES_MAX = 128 * 1024 }; /* copying and checking more would delay the shard's other clients */
 
-static _Thread_local bool avoids_disk;
-static _Thread_local struct read_trace *traced;
-static _Thread_local bool discards_info_log;
+static thread_local bool avoids_disk;
+static thread_local struct read_trace *traced;
+static thread_local bool discards_info_log;
 
 void file_calls_avoid_disk(bool is_on) {
     avoids_disk = is_on;

@@ -26,7 +26,7 @@ enum {
     PROBE_MS = 1000,
 };
 
-_Static_assert(SEAL_BYTES + PATCH_RECORD_BYTES_MAX < LARGE_VALUE_BYTES, "a patched record is never a large value");
+static_assert(SEAL_BYTES + PATCH_RECORD_BYTES_MAX < LARGE_VALUE_BYTES, "a patched record is never a large value");
 
 /* The entries of one family. */
 struct sorted_list {

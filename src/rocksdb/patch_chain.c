@@ -6,7 +6,7 @@
 
 enum { LINK_BYTES = 7, DEPTH_OFFSET = SEAL_BYTES + LINK_BYTES - 1, RECENT_COUNT = 64 };
 
-_Static_assert(SEAL_BYTES + PATCH_RECORD_BYTES_MAX <= UINT16_MAX, "the size of a base fits its field");
+static_assert(SEAL_BYTES + PATCH_RECORD_BYTES_MAX <= UINT16_MAX, "the size of a base fits its field");
 
 void patch_scratch_release(struct patch_scratch *scratch) {
     buffer_release(&scratch->value);

@@ -5,7 +5,6 @@
 #include "script/library_text.h"
 
 #include <lauxlib.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 

@@ -3,7 +3,6 @@
 #define GRAMME_SCRIPT_JSON_H
 
 #include <lua.h>
-#include <stdbool.h>
 
 enum json_invalid_numbers {
     JSON_INVALID_REFUSED,

@@ -57,7 +57,7 @@ static void set_problem(struct json_reader *reader, const char *place, const cha
     reader->problem = problem;
 }
 
-static _Noreturn void refuse(struct json_reader *reader, const char *expected) {
+[[noreturn]] static void refuse(struct json_reader *reader, const char *expected) {
     static const char *const NAMES[] = {
         [TOKEN_OBJECT_BEGIN] = "T_OBJ_BEGIN",
         [TOKEN_OBJECT_END] = "T_OBJ_END",

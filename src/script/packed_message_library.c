@@ -6,7 +6,6 @@
 #include <endian.h>
 #include <lauxlib.h>
 #include <limits.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

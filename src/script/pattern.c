@@ -4,7 +4,6 @@
 #include "script/libraries.h"
 
 #include <lauxlib.h>
-#include <stdbool.h>
 #include <string.h>
 
 enum { STEPS_AT_ONCE = 256, BYTES_A_STEP = 16, ESCAPE = '%' };

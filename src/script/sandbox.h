@@ -7,7 +7,6 @@
 #define GRAMME_SCRIPT_SANDBOX_H
 
 #include <lua.h>
-#include <stdbool.h>
 
 void sandbox_open(lua_State *lua); /* once in a state's life */
 /* Before and after a run of the machine; what is loaded in between has the run's globals. */

@@ -9,7 +9,7 @@ enum {
     WHITE_BITS = 3,         /* the collector's two colours for "not reached", which swap meaning in each cycle */
 };
 
-_Static_assert(LUA_VERSION_NUM == 501, "the structures below describe Lua 5.1");
+static_assert(LUA_VERSION_NUM == 501, "the structures below describe Lua 5.1");
 
 /* ---- the leading fields of three structures that Lua's installed headers do not declare ---- */
 

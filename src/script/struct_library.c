@@ -7,7 +7,6 @@
 
 #include <lauxlib.h>
 #include <limits.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { INTEGER_BYTES_MOST = 32, WORD_BYTES = 8, ALIGNMENT = 8 /* of "!" alone */ };

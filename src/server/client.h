@@ -7,8 +7,6 @@
 #include "server/client_tls.h"
 #include "wire/resp_reader.h"
 
-#include <stdbool.h>
-
 enum { CLIENT_ERROR_SIZE = 512, CLIENT_NAME_SIZE = 96 };
 
 /* How it gets in. */

@@ -36,7 +36,7 @@ static void compose(struct view before, struct view settings, struct buffer *aft
 }
 
 const char *config_rewrite(const char *path, struct view settings) {
-    static _Thread_local char problem[CONFIG_PATH_SIZE + 128];
+    static thread_local char problem[CONFIG_PATH_SIZE + 128];
     char beside[CONFIG_PATH_SIZE + 16];
     struct buffer bytes = {0};
     struct buffer before = {0};

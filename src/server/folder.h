@@ -4,8 +4,6 @@
 
 #include "base/view.h"
 
-#include <stdbool.h>
-
 /* Whether the text names a place on another machine, as in s3://bucket, sftp:host:/x or user@host:x. The file system
  * would take it for a relative path. */
 bool path_is_remote(struct view path);

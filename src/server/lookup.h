@@ -6,7 +6,6 @@
 #ifndef GRAMME_SERVER_LOOKUP_H
 #define GRAMME_SERVER_LOOKUP_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/socket.h>

@@ -118,7 +118,7 @@ static const char *driver_rewrite(void *self, struct view settings) {
 }
 
 static const char *driver_renew(void *self) {
-    static _Thread_local char problem[TLS_PROBLEM_SIZE];
+    static thread_local char problem[TLS_PROBLEM_SIZE];
     const struct loop *loop = self;
     struct certificates *certificates = loop->node->certificates;
     return certificates == NULL || certificates_reload(certificates, problem) ? NULL : problem;

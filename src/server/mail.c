@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 /* A bit for each sender. */
-_Static_assert(LIMIT_SHARDS <= 64, "a mailbox has one bit for each shard");
+static_assert(LIMIT_SHARDS <= 64, "a mailbox has one bit for each shard");
 
 struct slot_of_mail {
     pthread_mutex_t mutex;
@@ -17,7 +17,7 @@ struct slot_of_mail {
 
 /* Written by all senders: on a cache line of its own. */
 struct bell {
-    _Alignas(64) _Atomic uint64_t senders;
+    alignas(64) _Atomic uint64_t senders;
 };
 
 struct mail {
@@ -38,7 +38,7 @@ struct mail *mail_new(uint32_t shard_count) {
     size_t slot_count = (size_t)shard_count * shard_count;
     mail->shard_count = shard_count;
     mail->slots = calloc(slot_count, sizeof(*mail->slots));
-    mail->bells = aligned_alloc(_Alignof(struct bell), sizeof(*mail->bells) * shard_count);
+    mail->bells = aligned_alloc(alignof(struct bell), sizeof(*mail->bells) * shard_count);
     ENSURE(mail->slots != NULL && mail->bells != NULL);
     for (size_t index = 0; index < slot_count; index++) {
         pthread_mutex_init(&mail->slots[index].mutex, NULL);

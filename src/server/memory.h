@@ -2,7 +2,6 @@
 #ifndef GRAMME_SERVER_MEMORY_H
 #define GRAMME_SERVER_MEMORY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 uint64_t memory_resident_bytes(void);

@@ -183,7 +183,7 @@ bool node_leaf_mark_format(struct node_leaf *leaf, char ret_text[NODE_LEAF_TEXT_
 }
 
 void node_leaf_failure(struct node_leaf *leaf, char ret_text[NODE_LEAF_TEXT_SIZE]) {
-    _Static_assert((int)NODE_LEAF_TEXT_SIZE >= (int)ROCKSDB_LEAF_TEXT_BYTES, "room for the leaf's sentence");
+    static_assert((int)NODE_LEAF_TEXT_SIZE >= (int)ROCKSDB_LEAF_TEXT_BYTES, "room for the leaf's sentence");
     ret_text[0] = '\0';
     if (leaf->rocksdb != NULL) {
         rocksdb_leaf_failure(leaf->rocksdb, ret_text);

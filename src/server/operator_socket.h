@@ -2,8 +2,6 @@
 #ifndef GRAMME_SERVER_OPERATOR_SOCKET_H
 #define GRAMME_SERVER_OPERATOR_SOCKET_H
 
-#include <stdbool.h>
-
 /* What the other end of such a connection is called. */
 #define OPERATOR_ADDRESS "unix-socket:0"
 

@@ -12,7 +12,6 @@
 #ifndef GRAMME_SERVER_REPEATS_H
 #define GRAMME_SERVER_REPEATS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

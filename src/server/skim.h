@@ -5,8 +5,6 @@
 
 #include "base/view.h"
 
-#include <stdbool.h>
-
 enum { SKIM_WORD_SIZE = 16 };
 
 enum skim_status {

@@ -81,8 +81,8 @@ static bool takes_rows(const struct table *table, const struct table_index *inde
 
 /* Returns whether there are any. The change that needed rows may have been undone. */
 static bool set_targets(struct backfill *backfill) {
-    static const enum copy_pass passes[] = {
-        [SNAPSHOT_REWINDING] = COPY_PASS_UNDO, [SNAPSHOT_INDEXING] = COPY_PASS_LAST};
+    static const enum copy_pass passes[] = {[SNAPSHOT_REWINDING] = COPY_PASS_UNDO,
+                                            [SNAPSHOT_INDEXING] = COPY_PASS_LAST};
     struct row_copy *copy = &backfill->copy;
     const struct table *table = backfill->table;
     bool has_targets = false;

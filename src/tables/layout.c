@@ -224,7 +224,7 @@ struct view row_item_name(struct view name) {
 }
 
 struct view row_of_stamp(struct view item_name, struct arena *arena) {
-    _Static_assert(ROW_STAMP + 1 == ROW_ITEM, "the end of the items must lead to the end of the stamps");
+    static_assert(ROW_STAMP + 1 == ROW_ITEM, "the end of the items must lead to the end of the stamps");
     uint8_t *name = arena_take(arena, item_name.size);
     view_store(name, item_name);
     if (item_name.size > 0) {

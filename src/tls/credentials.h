@@ -6,7 +6,6 @@
 #include "base/identity.h"
 #include "base/view.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { TLS_PROBLEM_SIZE = 512 };

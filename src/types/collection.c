@@ -606,7 +606,7 @@ double score_read(struct view bytes) {
 }
 
 struct view score_bytes(double score, struct arena *arena) {
-    _Static_assert(sizeof(score) == SCORE_BYTES && __BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__,
-                   "scores are stored as little-endian doubles");
+    static_assert(sizeof(score) == SCORE_BYTES && __BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__,
+                  "scores are stored as little-endian doubles");
     return arena_copy(arena, view_of(&score, sizeof(score)));
 }

@@ -36,8 +36,7 @@ struct type_table {
     size_t count;
 };
 
-#define TYPE_TABLE(rows)                                                                                               \
-    { (rows), sizeof(rows) / sizeof((rows)[0]) }
+#define TYPE_TABLE(rows) {(rows), sizeof(rows) / sizeof((rows)[0])}
 
 /* A new table must be listed in commands.c, and also in front/table.c if clients can send its commands. */
 extern const struct type_table hash_commands;

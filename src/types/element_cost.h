@@ -6,7 +6,6 @@
 
 #include "base/limits.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 
 enum elements_use {

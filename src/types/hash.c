@@ -5,6 +5,8 @@
 #include "types/random.h"
 #include "types/scan.h"
 
+#include <stdckdint.h>
+
 static struct collection *open_hash(struct type_call *call) {
     return type_open(call, VALUE_FIELD);
 }
@@ -109,7 +111,7 @@ static void type_hincrby(struct type_call *call) {
         type_error(call, VIEW("ERR hash value is not an integer"));
         return;
     }
-    if (__builtin_add_overflow(number, addend, &number)) {
+    if (ckd_add(&number, number, addend)) {
         type_error(call, VIEW("ERR increment or decrement would overflow"));
         return;
     }

@@ -66,7 +66,7 @@ static bool add_item(struct builder *builder, enum rdb_kind kind, struct view na
            rdb_expect(&builder->reader, collection_set(collection, name, bytes));
 }
 
-_Static_assert(RDB_FIELD_EXPIRY_MS_MAX <= FIELD_EXPIRY_MS_MAX, "every expiry time in a payload can be stored");
+static_assert(RDB_FIELD_EXPIRY_MS_MAX <= FIELD_EXPIRY_MS_MAX, "every expiry time in a payload can be stored");
 
 static bool add_field(struct builder *builder, struct view name, struct view bytes, struct wall_time expires_at) {
     struct collection *hash = collection_for(builder, RDB_HASH);

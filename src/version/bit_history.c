@@ -22,7 +22,7 @@ enum {
 
 #define OWN_TIME UINT64_MAX
 
-_Static_assert(LIMIT_VALUE_BYTES <= (1 << PLACE_BITS) / 8, "an entry can name any range of a string");
+static_assert(LIMIT_VALUE_BYTES <= (1 << PLACE_BITS) / 8, "an entry can name any range of a string");
 
 /* The values are stored, and a join takes the greater one. */
 enum widths { ONLY_BITS = 0, HAS_FIELDS = 1, HAS_FORGOTTEN_FIELDS = 2 };

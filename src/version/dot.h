@@ -6,7 +6,6 @@
 #ifndef GRAMME_VERSION_DOT_H
 #define GRAMME_VERSION_DOT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct dot {

@@ -44,7 +44,7 @@ enum {
 #define OBJECT_IS_SPLIT  (UINT64_C(1) << 40) /* beside the count of values */
 #define OBJECT_HAS_FLOOR (UINT64_C(1) << 41)
 
-_Static_assert((int)LIMIT_CONTEXT_ENTRIES < (int)RESETS_FOLLOW, "the bit stands beside any count");
+static_assert((int)LIMIT_CONTEXT_ENTRIES < (int)RESETS_FOLLOW, "the bit stands beside any count");
 
 bool context_fits(const struct context *context) {
     return context->vector_count <= LIMIT_CONTEXT_ENTRIES && context->detached_count <= LIMIT_CONTEXT_ENTRIES;

@@ -5,7 +5,6 @@
 
 #include "base/view.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* In the order in which CONFIG GET lists their letters. */

@@ -3,8 +3,6 @@
 #ifndef GRAMME_WIRE_REASON_H
 #define GRAMME_WIRE_REASON_H
 
-#include <stdbool.h>
-
 enum reason {
     REASON_NONE = 0,
     REASON_LIMIT = 1,           /* one of Gramme's own limits (limit_errors.h) */

@@ -6,8 +6,8 @@
 /* A later loss must be able to count up from any time that is let in. */
 #define LOST_MS_LIMIT (UINT64_MAX >> 8)
 
-_Static_assert(LIMIT_REGIONS <= 8, "each region has a bit in `with_keys`");
-_Static_assert((int)LIMIT_REGIONS <= (int)TABLE_LOSSES_MAX, "each region has a time of its own");
+static_assert(LIMIT_REGIONS <= 8, "each region has a bit in `with_keys`");
+static_assert((int)LIMIT_REGIONS <= (int)TABLE_LOSSES_MAX, "each region has a time of its own");
 
 static struct partition id_of(struct view region) {
     return (struct partition){(uint16_t)hash64(region, 0)};

@@ -1,6 +1,6 @@
 #include "wire/release.h"
 
-_Static_assert(sizeof(GRAMME_VERSION) <= RELEASE_BYTES + 1, "the version must fit into a handshake");
+static_assert(sizeof(GRAMME_VERSION) <= RELEASE_BYTES + 1, "the version must fit into a handshake");
 
 struct release release_of_this_build(void) {
     return (struct release){GRAMME_VERSION};

@@ -86,8 +86,8 @@ static bool is_restore_payload(const struct resp_parser *parser, struct view byt
     return view_equal_ignoring_case(name, VIEW("restore")) || view_equal_ignoring_case(name, VIEW("restore-asking"));
 }
 
-_Static_assert(LIMIT_VALUE_BYTES == 16777216 && LIMIT_COMMAND_BYTES == 67108864 && LIMIT_ARGUMENTS == 1048576,
-               "these numbers are said in words");
+static_assert(LIMIT_VALUE_BYTES == 16777216 && LIMIT_COMMAND_BYTES == 67108864 && LIMIT_ARGUMENTS == 1048576,
+              "these numbers are said in words");
 
 /* What came of the command was for nothing. */
 static void refuse(struct resp_parser *parser, const char *refusal) {

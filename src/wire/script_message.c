@@ -104,7 +104,7 @@ bool script_message_decode(struct view bytes, struct arena *arena, struct script
     struct reader reader = reader_of(bytes);
     struct script_message message = {0};
     uint8_t protocol = read_u8(&reader);
-    message.protocol = protocol & (uint8_t) ~(READ_ONLY | HAS_MORE | HAS_RIGHTS | REPORTING_BITS);
+    message.protocol = protocol & (uint8_t)~(READ_ONLY | HAS_MORE | HAS_RIGHTS | REPORTING_BITS);
     message.reporting = (enum script_reporting)((protocol & REPORTING_BITS) >> REPORTING_SHIFT);
     message.is_read_only = (protocol & READ_ONLY) != 0;
     message.database = read_u8(&reader);

@@ -2,7 +2,7 @@
 
 void text_append_hexadecimal(struct buffer *text, uint64_t number) {
     for (int shift = 60; shift >= 0; shift -= 4) {
-        buffer_append_byte(text, (uint8_t) "0123456789abcdef"[number >> shift & 15]);
+        buffer_append_byte(text, (uint8_t)"0123456789abcdef"[number >> shift & 15]);
     }
 }
 

@@ -14,7 +14,7 @@ struct shard_address {
     uint16_t value;
 };
 
-_Static_assert(LIMIT_MEMBERS <= (UINT16_MAX + 1) / LIMIT_SHARDS, "an address has 16 bits");
+static_assert(LIMIT_MEMBERS <= (UINT16_MAX + 1) / LIMIT_SHARDS, "an address has 16 bits");
 
 static inline struct shard_address shard_address_of(uint32_t member, uint32_t shard) {
     return (struct shard_address){(uint16_t)(member * LIMIT_SHARDS + shard)};

@@ -4,7 +4,6 @@
  * reader parses that too. For each array, standard output has an array of the replies; or an error, where the
  * connection failed before all had come, and then the next array finds a new connection. */
 #include <hiredis/hiredis.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>

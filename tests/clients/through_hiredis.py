@@ -19,7 +19,7 @@ def build():
     """Under a name of its own until it is whole: two runs at once use the same folder."""
     os.makedirs(os.path.dirname(BUILT), exist_ok=True)
     mine = f"{BUILT}-{os.getpid()}"
-    subprocess.run(["cc", "-std=gnu17", "-Wall", "-Wextra", "-Werror", "-O1", "-o", mine,
+    subprocess.run(["cc", "-std=gnu23", "-Wall", "-Wextra", "-Werror", "-O1", "-o", mine,
                     os.path.join(HERE, "through_hiredis.c"), "-lhiredis"], check=True, timeout=60)
     os.replace(mine, BUILT)
 

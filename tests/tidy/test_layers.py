@@ -90,7 +90,7 @@ CIRCLE_MOST = 6  # modules of one room that know each other, directly or by way 
 PURE = ["base", "users", "http", "tree", "rdb", "ring", "version", "orset", "migration", "wire", "script", "types",
         "front", *ROOMS, "api", "core", "store", "items", "tables", "global", "dynamodb", "node"]
 
-PURE_HEADERS = {"endian.h", "inttypes.h", "limits.h", "stdalign.h", "stdbool.h", "stddef.h", "stdint.h", "string.h"}
+PURE_HEADERS = {"endian.h", "inttypes.h", "limits.h", "stdckdint.h", "stddef.h", "stdint.h", "string.h"}
 # What single layers or files may see beside those: memory, in the two layers that ask libc for it; the hash library; the
 # compressor; fractions as text, which take a page of arithmetic on long numbers; distances on the earth; the assertion's
 # last words; the count on a snapshot of the ring and the memory budget, which threads share.
@@ -262,7 +262,7 @@ def header_problems(root, layer):
             if f"{layer}/{inside}" in proven:
                 continue
             result = subprocess.run(
-                ["cc", "-std=c17", "-D_GNU_SOURCE", "-fsyntax-only", "-Wall", "-Werror", "-I", farm,
+                ["cc", "-std=c23", "-D_GNU_SOURCE", "-fsyntax-only", "-Wall", "-Werror", "-I", farm,
                  *package_flags(layer), "-xc", "-"],
                 input=f'#include "{layer}/{inside}"\n', capture_output=True, text=True)
             if result.returncode != 0:
@@ -359,7 +359,7 @@ def room_flags(root, build, room):
 
 
 def compiles(flags, header):
-    return subprocess.run(["cc", "-std=c17", "-D_GNU_SOURCE", "-fsyntax-only", *flags, "-xc", "-"],
+    return subprocess.run(["cc", "-std=c23", "-D_GNU_SOURCE", "-fsyntax-only", *flags, "-xc", "-"],
                           input=f'#include "{header}"\n', capture_output=True, text=True, check=False).returncode == 0
 
 

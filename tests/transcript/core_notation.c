@@ -90,7 +90,7 @@ static void print_log(struct buffer *text, struct view bytes) {
 
 /* A dot with its mark, off the front of the text. */
 static struct dot read_dot(const struct notation *notation, const char **text, bool *ret_detached) {
-    struct dot dot = {**text == 'F' ? FOLD_ACTOR : (uint64_t) * *text, 0};
+    struct dot dot = {**text == 'F' ? FOLD_ACTOR : (uint64_t)**text, 0};
     size_t drawn = strspn(*text, "a");
     char *end;
     ENSURE((**text == 'F' || (**text >= 'a' && **text <= 'z')) && drawn <= notation->drawn_count);

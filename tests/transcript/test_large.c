@@ -74,8 +74,7 @@ static const char *const common_commands[] = {
     "STRLEN k",  "OBJECT encoding k", "HGET k f1", "SCARD k",   "ZCARD k",    "LLEN k",
 };
 
-#define WORDS(table)                                                                                                   \
-    { (table), sizeof(table) / sizeof((table)[0]) }
+#define WORDS(table) {(table), sizeof(table) / sizeof((table)[0])}
 
 static const struct {
     const char *const *commands;

@@ -5,7 +5,7 @@
 
 enum { SHARDS_MAX = 100, PURGE_POLL_S = 5 };
 
-_Static_assert((int)GLOBAL_ITEMS <= (int)TABLE_ITEMS, "a table_model holds the items of a replica");
+static_assert((int)GLOBAL_ITEMS <= (int)TABLE_ITEMS, "a table_model holds the items of a replica");
 
 /* The result of a consistent Scan. */
 struct replica_items {

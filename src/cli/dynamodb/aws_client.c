@@ -20,10 +20,12 @@ enum { REPLY_BYTES_MAX = 128 * 1024 * 1024, POLL_MS = 100, IDLE_CONNECTIONS = 64
     X(multi_add_handle) X(multi_perform) X(multi_poll) X(multi_info_read) X(multi_remove_handle) X(multi_cleanup) \
     X(multi_setopt) X(global_init) X(easy_header) X(getdate)
 // clang-format on
-#define DECLARE(name) __typeof__(curl_##name) *(name);
+#define DECLARE(name) typeof(curl_##name) *(name);
 #define LOAD(name)    is_loaded = is_loaded && load_function(library, "curl_" #name, (void *)&curl.name);
 
-static struct { CURL_FUNCTIONS(DECLARE) } curl;
+static struct {
+    CURL_FUNCTIONS(DECLARE)
+} curl;
 
 struct aws_client {
     struct job *job;

@@ -4,8 +4,6 @@
 
 #include "cli/command.h"
 
-#include <stdbool.h>
-
 /* Prints a usage error and returns true, unless the URL can be that of a server: of Redis, or with `has_table` of
  * DynamoDB. The URL must be masked (source_url.h). */
 bool misplaced_url_refuse(const struct command *command, const char *url, bool has_table);

@@ -2,8 +2,6 @@
 #ifndef GRAMME_CLI_REMOTE_QUESTION_H
 #define GRAMME_CLI_REMOTE_QUESTION_H
 
-#include <stdbool.h>
-
 /* Whether the command runs in the foreground of a terminal. */
 bool question_can_be_asked(void);
 /* Prints "Continue?" on standard error, and returns whether the answer is yes. */

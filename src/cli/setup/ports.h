@@ -2,7 +2,6 @@
 #ifndef GRAMME_CLI_SETUP_PORTS_H
 #define GRAMME_CLI_SETUP_PORTS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -3,8 +3,6 @@
 #ifndef GRAMME_CLI_SETUP_SERVICE_H
 #define GRAMME_CLI_SETUP_SERVICE_H
 
-#include <stdbool.h>
-
 #define SERVICE_USER   "gramme"
 #define SERVICE_FOLDER "/etc/gramme" /* gramme.conf, and what it names */
 #define SERVICE_CONFIG SERVICE_FOLDER "/gramme.conf"

@@ -18,6 +18,8 @@
 #include "wire/limit_errors.h"
 #include "wire/restore_message.h"
 
+#include <stdckdint.h>
+
 enum { CONDITIONS = OPERATION_IF_ABSENT | OPERATION_IF_PRESENT };
 
 static bool has(const struct operation *operation, uint32_t flags) {
@@ -163,9 +165,7 @@ static const char *increment_error(const struct operation *operation, const stru
     if (shown != NULL && !view_to_int64(shown->bytes, &before)) {
         return "ERR value is not an integer or out of range";
     }
-    return __builtin_add_overflow(before, operation->increment.addend, &after)
-               ? "ERR increment or decrement would overflow"
-               : NULL;
+    return ckd_add(&after, before, operation->increment.addend) ? "ERR increment or decrement would overflow" : NULL;
 }
 
 static bool is_wrong_type(const struct operation *operation, const struct value *shown) {

@@ -16,7 +16,7 @@ enum { CHECK_MS = 20, ASK_AGAIN_MS = 200 /* also before a pre-vote stops waiting
 
 /* The token of the candidate's own promise has the partition in its low bits, and the ballot's id above them. */
 enum { TOKEN_PARTITION_BITS = 14, TOKEN_ROUND_BITS = COMPLETION_ID_BITS - TOKEN_PARTITION_BITS };
-_Static_assert(PARTITION_COUNT_MOST == 1 << TOKEN_PARTITION_BITS, "a token has room for any partition");
+static_assert(PARTITION_COUNT_MOST == 1 << TOKEN_PARTITION_BITS, "a token has room for any partition");
 
 static alarm_handler on_alarm;
 static write_handler on_own_promise;

@@ -11,7 +11,7 @@
 #include "wire/lease_message.h"
 
 enum { RENEW_AFTER_MS = 30 };
-_Static_assert((int)EARLY_REPLY_MS_MAX <= (int)RENEW_AFTER_MS, "a renewed lease is never returned");
+static_assert((int)EARLY_REPLY_MS_MAX <= (int)RENEW_AFTER_MS, "a renewed lease is never returned");
 
 /* A lease detects failures, so it grows with the failure-detection timeout. */
 uint32_t write_lease_ms(const struct shard *shard, size_t bytes) {

@@ -3,7 +3,6 @@
 #ifndef GRAMME_CORE_LINKS_SYMPTOM_H
 #define GRAMME_CORE_LINKS_SYMPTOM_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum symptom_window { SYMPTOM_SHORT = 10, SYMPTOM_LONG = 30 };

@@ -15,7 +15,7 @@
 #include "consensus/expiry_time.h"
 #include "replica/collections/collection_parts.h"
 
-_Static_assert(1 << LISTING_SHARD_BITS >= LIMIT_SHARDS, "a cursor names any shard");
+static_assert(1 << LISTING_SHARD_BITS >= LIMIT_SHARDS, "a cursor names any shard");
 
 struct scan_round {
     struct partition partitions[LISTING_ROUND_SCANS_MAX];

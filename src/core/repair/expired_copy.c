@@ -16,7 +16,7 @@
 
 /* What had expired by this time has expired on every clock, and no renewal of it can still be acknowledged. */
 static struct wall_time safe_time(const struct shard *shard) {
-    _Static_assert(DUE_MARGIN_MS >= CLOCK_SKEW_LIMIT_MS + RENEWAL_GRACE_MS, "the margin covers a late renewal");
+    static_assert(DUE_MARGIN_MS >= CLOCK_SKEW_LIMIT_MS + RENEWAL_GRACE_MS, "the margin covers a late renewal");
     return (struct wall_time){max_u64(shard_wall(shard).ms, DUE_MARGIN_MS) - DUE_MARGIN_MS};
 }
 

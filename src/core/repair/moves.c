@@ -208,7 +208,7 @@ static bool has_left_all(const struct shard *shard) {
 
 /* The new replicas of a partition divide its shares. If it gets none, those that stay do. */
 static uint32_t shares_left_of(const struct shard *shard, struct partition partition) {
-    _Static_assert(LIMIT_REPLICAS <= 7, "every number of replicas divides SHARES_PER_PARTITION");
+    static_assert(LIMIT_REPLICAS <= 7, "every number of replicas divides SHARES_PER_PARTITION");
     const struct moves *moves = shard->moves;
     if (replica_role(shard, partition) == ROLE_FORMER) {
         return SHARES_PER_PARTITION / (uint32_t)max_u64(moves->dropped_by[partition.value], 1);

@@ -3,7 +3,7 @@
 #include "base/heap.h"
 
 static size_t stride_of(size_t key_bytes) {
-    const size_t alignment = _Alignof(struct due_key);
+    const size_t alignment = alignof(struct due_key);
     return sizeof(struct due_key) + (key_bytes + alignment - 1) / alignment * alignment;
 }
 

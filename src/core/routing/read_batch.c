@@ -19,7 +19,7 @@ enum { DEADLINE_DIVISOR = 4 };
 
 /* Bit i stands for the replica at position i of a preference list. */
 typedef uint8_t replica_set;
-_Static_assert(LIMIT_REPLICAS <= 8, "a replica_set has a bit for each replica");
+static_assert(LIMIT_REPLICAS <= 8, "a replica_set has a bit for each replica");
 
 struct batched_read {
     struct origin origin;

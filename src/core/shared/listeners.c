@@ -47,7 +47,7 @@ bool listeners_ask(struct shard *shard, struct view question, struct buffer *ans
     return false;
 }
 
-_Static_assert(sizeof(struct origin) <= sizeof(struct core_caller), "a caller holds an origin");
+static_assert(sizeof(struct origin) <= sizeof(struct core_caller), "a caller holds an origin");
 
 void listeners_call(struct shard *shard, const struct operation *operation, const struct origin *origin) {
     struct core_caller caller = {0};

@@ -3,7 +3,6 @@
 #ifndef GRAMME_CORE_SHARED_REPAIR_SPACE_H
 #define GRAMME_CORE_SHARED_REPAIR_SPACE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct shard;

@@ -38,7 +38,7 @@ static void add_entry(struct buffer *image, const struct log_change *change, uin
 static bool add_intent(struct buffer *image, const struct log_head *head, struct view intent) {
     struct reader reader = reader_of(intent);
     const uint8_t first = read_u8(&reader);
-    const uint8_t kind = first & (uint8_t) ~(HAS_RECEIPTS | IS_OF_TRANSACTION);
+    const uint8_t kind = first & (uint8_t)~(HAS_RECEIPTS | IS_OF_TRANSACTION);
     struct buffer partitions = {0};
     struct log_change change = {.kind = kind == INTENT_WRITE ? LOG_WRITE : LOG_PREPARE,
                                 .is_of_transaction = kind != INTENT_WRITE || (first & IS_OF_TRANSACTION) != 0,

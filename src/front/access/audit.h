@@ -13,8 +13,7 @@ struct audit_note {
 };
 
 /* A kind of pending command with one operation, for audit_submit(). */
-#define AUDITED(own_finish)                                                                                            \
-    { .gather = audit_gather, .finish = (own_finish), .is_alone = true, .outlives_session = true }
+#define AUDITED(own_finish) {.gather = audit_gather, .finish = (own_finish), .is_alone = true, .outlives_session = true}
 
 /* Like call_submit_with(), for a command that is alone. NULL as the note reports nothing. */
 void audit_submit(struct call *call, const struct pending_kind *kind, const struct audit_note *note, struct view extra,

@@ -6,6 +6,8 @@
 #include "wire/edit.h"
 #include "wire/limit_errors.h"
 
+#include <stdckdint.h>
+
 /* Redis' longest value has 512 MiB, ours fewer: what lies between is clear when it is read, and refused when written.
  */
 #define OFFSET_LIMIT (UINT64_C(1) << 32)
@@ -15,7 +17,7 @@ static const char offset_problem[] = "ERR bit offset is not an integer or out of
 static bool read_offset(struct call *call, struct view text, uint8_t scale, uint64_t *ret) {
     int64_t number = 0;
     int64_t offset = 0;
-    if (!view_to_int64(text, &number) || __builtin_mul_overflow(number, (int64_t)scale, &offset) || offset < 0 ||
+    if (!view_to_int64(text, &number) || ckd_mul(&offset, number, (int64_t)scale) || offset < 0 ||
         (uint64_t)offset >= OFFSET_LIMIT) {
         call_error(call, view_of_string(offset_problem));
         return false;

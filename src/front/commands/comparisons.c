@@ -13,7 +13,7 @@ static struct view digest_of(struct view value, struct arena *arena) {
     uint8_t *digits = arena_take(arena, DIGEST_DIGITS);
     uint64_t hash = hash64(value, 0);
     for (size_t i = DIGEST_DIGITS; i-- > 0; hash >>= 4) {
-        digits[i] = (uint8_t) "0123456789abcdef"[hash & 15];
+        digits[i] = (uint8_t)"0123456789abcdef"[hash & 15];
     }
     return view_of(digits, DIGEST_DIGITS);
 }

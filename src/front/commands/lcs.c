@@ -87,7 +87,7 @@ static void finish_lcs(struct answer *answer) {
     }
 }
 
-_Static_assert(LCS_BITS_MOST == 134217728, "this number is said in words");
+static_assert(LCS_BITS_MOST == 134217728, "this number is said in words");
 
 static const struct pending_kind lcs_kind = {
     .gather = gather_lcs,

@@ -113,7 +113,7 @@ static void finish_load(struct answer *answer) {
 /* GRAMME.LOAD [COUNT count] */
 void run_gramme_load(struct call *call) {
     static const struct pending_kind kind = ASKS_THREADS(finish_load);
-    _Static_assert(TOP_COUNTS_MAX == 256, "the error below names the limit");
+    static_assert(TOP_COUNTS_MAX == 256, "the error below names the limit");
     int64_t count = ENTRIES_SHOWN;
     if (call->count > 1 && (call->count != 3 || !call_is(call, 1, VIEW("count")))) {
         call_syntax_error(call);

@@ -10,7 +10,7 @@ enum {
     LINE_KEEP_BYTES = 64 * 1024,
 };
 
-_Static_assert(LIMIT_SHARDS <= 64, "a bit for each thread");
+static_assert(LIMIT_SHARDS <= 64, "a bit for each thread");
 
 /* ---- a line ---- */
 

@@ -24,7 +24,6 @@
 
 #include "base/identity.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct front;

@@ -2,7 +2,7 @@
 #include "front/table_parts.h"
 
 #define COST_CLIENTS "O(N) for N connections"
-#define PASSWORDS    "The first time a node is given a password, checking it takes about 50 ms. This slows down guessing."
+#define PASSWORDS "The first time a node is given a password, checking it takes about 50 ms. This slows down guessing."
 
 static const struct command client_table[] = {
     {"id", run_client_id, 2, SETUP_FLAGS, GROUP_CONNECTION, NO_KEYS, NULL, "5.0.0", "Returns this connection's ID",

@@ -2,7 +2,6 @@
 #ifndef GRAMME_ROCKSDB_BACKUP_FILES_H
 #define GRAMME_ROCKSDB_BACKUP_FILES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum file_choice { FILES_ALL, FILES_MANIFEST };

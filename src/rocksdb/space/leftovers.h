@@ -3,8 +3,6 @@
 #ifndef GRAMME_ROCKSDB_SPACE_LEFTOVERS_H
 #define GRAMME_ROCKSDB_SPACE_LEFTOVERS_H
 
-#include <stdbool.h>
-
 /* Deletes the files of a closed database that no start needs. Without its summaries, the node has to scan its data.
  * Does nothing if another process has the database open. */
 void leftovers_delete(const char *folder, bool includes_summaries);

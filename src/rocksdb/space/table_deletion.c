@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 /* RocksDB runs the compaction of a given table on the calling thread, so no other compaction sees this. */
-static _Thread_local const struct store_file *compacted_table;
+static thread_local const struct store_file *compacted_table;
 
 bool table_deletion_is_supported(void) {
 #if defined(GRAMME_ROCKSDB_DELETE_FILE) || defined(GRAMME_ROCKSDB_COMPACTS_FILES)

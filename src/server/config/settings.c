@@ -385,7 +385,7 @@ static const struct setting settings[] = {
 };
 
 enum { SETTING_COUNT = sizeof(settings) / sizeof(settings[0]) };
-_Static_assert(SETTING_COUNT <= (int)SETTINGS_MOST, "struct config has an entry for each setting");
+static_assert(SETTING_COUNT <= (int)SETTINGS_MOST, "struct config has an entry for each setting");
 
 void settings_init(struct parser *parser) {
     for (size_t i = 0; i < SETTING_COUNT; i++) {

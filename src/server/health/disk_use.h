@@ -4,7 +4,6 @@
 
 #include "base/disk_space.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct disk_use {

@@ -58,7 +58,7 @@ struct self_check {
     struct disk_use disk;
 };
 
-_Static_assert(FINDING_KIND_COUNT <= 64, "logged_kinds has a bit for each kind");
+static_assert(FINDING_KIND_COUNT <= 64, "logged_kinds has a bit for each kind");
 
 static void hash_common_setting(void *context, struct view name, struct view value) {
     uint64_t *hash = context;

@@ -4,7 +4,6 @@
 #define _GNU_SOURCE
 #include <rocksdb/c.h>
 
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

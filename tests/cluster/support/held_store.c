@@ -30,7 +30,7 @@ static void wait_for(const char *path) {
         mode_t mode = (flags & (O_CREAT | O_TMPFILE)) != 0 ? va_arg(arguments, mode_t) : 0;                            \
         va_end(arguments);                                                                                             \
         wait_for(path);                                                                                                \
-        return ((__typeof__(&name))dlsym(RTLD_NEXT, #name))(folder, path, flags, mode);                                \
+        return ((typeof(&name))dlsym(RTLD_NEXT, #name))(folder, path, flags, mode);                                    \
     }
 
 OPEN(openat)

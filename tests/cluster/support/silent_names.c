@@ -16,5 +16,5 @@ int getaddrinfo(const char *restrict host, const char *restrict service, const s
         sleep(PATIENCE_S);
         return EAI_AGAIN;
     }
-    return ((__typeof__(&getaddrinfo))dlsym(RTLD_NEXT, "getaddrinfo"))(host, service, hints, found);
+    return ((typeof(&getaddrinfo))dlsym(RTLD_NEXT, "getaddrinfo"))(host, service, hints, found);
 }

@@ -10,7 +10,6 @@
 #include "base/list.h"
 #include "base/rng.h"
 
-#include <stdbool.h>
 #include <stdlib.h>
 
 struct entry {

@@ -17,11 +17,9 @@ struct step {
     uint8_t replaces;
 };
 
-#define REGION(name)                                                                                                   \
-    { MEMBERSHIP_REGION, 1, name, 0 }
-#define JOIN(node, zone)                                                                                               \
-    { MEMBERSHIP_JOIN, node, zone, 0 }
-#define STEPS(...) ((const struct step[]){__VA_ARGS__, {0}})
+#define REGION(name)     {MEMBERSHIP_REGION, 1, name, 0}
+#define JOIN(node, zone) {MEMBERSHIP_JOIN, node, zone, 0}
+#define STEPS(...)       ((const struct step[]){__VA_ARGS__, {0}})
 
 static const struct step plain[] = {JOIN(1, "a"), {0}};
 static const struct step two_regions[] = {REGION("east"), REGION("west"), JOIN(1, "east/a"), JOIN(2, "west/a"), {0}};

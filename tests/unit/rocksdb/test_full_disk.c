@@ -20,7 +20,7 @@ enum { VALUE_BYTES = 8 * KIB, KEYS_PER_MIB = MIB / VALUE_BYTES };
 
 static struct filled_store store;
 static bool has_namespace;
-static _Thread_local off_t quota_bytes; /* 0: no quota */
+static thread_local off_t quota_bytes; /* 0: no quota */
 
 /* Stands in for a quota, which statvfs() does not show. Only room_is_available() calls this function. */
 int posix_fallocate(int fd, off_t offset, off_t len) {

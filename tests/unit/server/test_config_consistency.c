@@ -10,9 +10,9 @@
 
 #define ID(n)           "0000000000000000000000000000000" #n
 #define MEMBER(n, zone) "member " ID(n) " " zone " 1 127.0.0.1:700" #n " 127.0.0.1:1700" #n "\n"
-#define NODE            "cluster-id " ID(1) "\ncluster-secret " ID(1) "\nnode-id " ID(1) "\nstorage memory\n" MEMBER(1, "east/a")
-#define REGIONS         NODE MEMBER(2, "west/a") "region east 1\nregion west 1\n"
-#define LINEARIZABLE    "consistency linearizable"
+#define NODE "cluster-id " ID(1) "\ncluster-secret " ID(1) "\nnode-id " ID(1) "\nstorage memory\n" MEMBER(1, "east/a")
+#define REGIONS      NODE MEMBER(2, "west/a") "region east 1\nregion west 1\n"
+#define LINEARIZABLE "consistency linearizable"
 
 static struct keyspace keyspace_in(const char *text, const char *key) {
     struct config config;

@@ -13,9 +13,9 @@
 
 #define ID(n)           "0000000000000000000000000000000" #n
 #define MEMBER(n, zone) "member " ID(n) " " zone " 1 127.0.0.1:700" #n " 127.0.0.1:1700" #n "\n"
-#define NODE            "cluster-id " ID(1) "\ncluster-secret " ID(1) "\nnode-id " ID(1) "\nstorage memory\n" MEMBER(1, "east/a")
-#define NODES           NODE MEMBER(2, "west/a") MEMBER(3, "west")
-#define CLUSTER         NODES "region east 1\nregion west 2\n"
+#define NODE  "cluster-id " ID(1) "\ncluster-secret " ID(1) "\nnode-id " ID(1) "\nstorage memory\n" MEMBER(1, "east/a")
+#define NODES NODE MEMBER(2, "west/a") MEMBER(3, "west")
+#define CLUSTER NODES "region east 1\nregion west 2\n"
 
 static struct ring *ring_of(const char *text) {
     struct config config;

@@ -84,7 +84,7 @@ static void expect_problem(const struct shard *shard, const char *words) {
 
 #define EXPECT_PROBLEM_IF(shard, field, wrong, words)                                                                  \
     do {                                                                                                               \
-        const __typeof__(field) right = (field);                                                                       \
+        const typeof(field) right = (field);                                                                           \
         (field) = (wrong);                                                                                             \
         expect_problem(shard, words);                                                                                  \
         (field) = right;                                                                                               \

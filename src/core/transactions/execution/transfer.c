@@ -26,8 +26,8 @@ enum {
  * actor's run tag as it is. */
 #define STAGED_WRITER_BITS UINT64_C(0x00005bd1e9950000)
 
-_Static_assert(2 * LIMIT_TRANSACTION_KEYS + PLACEMENTS * LIMIT_REPLICAS < 1 << REQUEST_BITS,
-               "a token numbers every request");
+static_assert(2 * LIMIT_TRANSACTION_KEYS + PLACEMENTS * LIMIT_REPLICAS < 1 << REQUEST_BITS,
+              "a token numbers every request");
 
 struct lock {
     struct view key;
