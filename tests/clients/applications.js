@@ -21,7 +21,7 @@ async function keyv(action, url, count) {
 }
 
 async function connectRedis(action, url, count) {
-    const { RedisStore } = require("connect-redis");
+    const { RedisStore } = await import("connect-redis");
     const client = await createClient({ url }).connect();
     const store = new RedisStore({ client, prefix: "connect-redis:" });
     for (let number = 0; action === "fill" && number < count; number++) {

@@ -1,10 +1,10 @@
-// client_cache.js PORT PORT PORT PORT: reads through the first node, and writes through the others. It prints "kill"
-// when the last node should die.
+// client_cache.js LIBRARY PORT PORT PORT PORT: reads through the first node, and writes through the others. It prints
+// "kill" when the last node should die.
 "use strict";
 
 const assert = require("node:assert");
 const { setTimeout: sleep } = require("node:timers/promises");
-const { createClient } = require("redis");
+const { createClient } = require(process.argv[2]);
 
 const KEYS = Array.from({ length: 60 }, (_, number) => number);
 const ignore = () => {};
@@ -56,7 +56,7 @@ async function expectOwnWrites(client) {
 }
 
 async function main() {
-    const [port, ...others] = process.argv.slice(2);
+    const [port, ...others] = process.argv.slice(3);
     const reader = await connect(port, { clientSideCache: { ttl: 0, maxEntries: 0 } });
     const writers = await Promise.all(others.map((other) => connect(other)));
     await expectCurrentCache(reader, writers[0]);

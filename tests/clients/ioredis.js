@@ -9,7 +9,7 @@ class Adapter {
     constructor(config) {
         const Redis = require(config.library);
         // Release 6 speaks RESP3 unless told, the others RESP2 always.
-        const redisOptions = config.library === 'ioredis-6' ? {protocol: config.protocol} : {};
+        const redisOptions = config.library === 'ioredis' ? {protocol: config.protocol} : {};
         if (config.secure) {
             const {authority, user, password} = config.secure;
             Object.assign(redisOptions, {tls: {ca: readFileSync(authority)}, username: user, password});

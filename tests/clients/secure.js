@@ -51,8 +51,8 @@ async function throughNodeRedis(library) {
 }
 
 async function main() {
-    const rows = [...['ioredis', 'ioredis-6', 'iovalkey'].map((library) => [library, throughIoredis]),
-        ...['redis', 'redis-4', 'redis-6'].map((library) => [library, throughNodeRedis])];
+    const rows = [...['ioredis', 'ioredis-5', 'iovalkey'].map((library) => [library, throughIoredis]),
+        ...['redis', 'redis-4', 'redis-5'].map((library) => [library, throughNodeRedis])];
     for (const [library, through] of rows) {
         try {
             await through(library);

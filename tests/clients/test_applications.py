@@ -82,7 +82,7 @@ class Npm:
         self.run("clear", port)
 
 
-APPLICATIONS = [Django, Cachelib, Npm("keyv", "keyv::keyv:"), Npm("connect-redis", "connect-redis:")]
+APPLICATIONS = [Django, Cachelib, Npm("keyv", "keyv::"), Npm("connect-redis", "connect-redis:")]
 
 
 def left(node, prefix):

@@ -49,15 +49,13 @@ ALL_S = 900
 class Row:
     """A client program: what it says arrives in a queue, lines of JSON."""
 
-    def __init__(self, client, mode, protocol, command, library=None, tool=None, needs_node=0, one_node=False,
-                 waits=False):
+    def __init__(self, client, mode, protocol, command, library=None, tool=None, one_node=False, waits=False):
         self.client = client
         self.mode = mode
         self.protocol = protocol
         self.command = command
         self.library = library  # of npm
         self.tool = tool  # of Redis
-        self.needs_node = needs_node
         self.is_bound = one_node or mode == "plain"  # knows one node only, and is out when that is down
         self.waits = waits  # for a dead node to come back, though it knows others
         self.process = None
@@ -158,15 +156,15 @@ def make_rows():
     # It knows neither the cluster nor RESP3.
     program("hiredis 0.14", "through_hiredis.py", ("plain",), (2,))
     program("redis-py", "redis_py.py", both, (2,))
-    program("ioredis 5", "ioredis.js", both, (2,), library="ioredis")
-    program("ioredis 6", "ioredis.js", both, (2, 3), library="ioredis-6", needs_node=20)
+    program("ioredis 5", "ioredis.js", both, (2,), library="ioredis-5")
+    program("ioredis 6", "ioredis.js", both, (2, 3), library="ioredis")
     program("iovalkey", "ioredis.js", both, (2,), library="iovalkey")
     # It asks for the ring again when told MOVED, and for no other reason: what it sends to a dead node waits there.
     program("redis 4", "node_redis.js", ("plain",), (2,), library="redis-4")
     program("redis 4", "node_redis.js", ("cluster",), (2,), library="redis-4", waits=True)
-    program("redis 5", "node_redis.js", ("plain",), (2, 3), library="redis")
-    program("redis 5", "node_redis.js", ("cluster",), (2, 3), library="redis", waits=True)
-    program("redis 6", "node_redis.js", both, (2, 3), library="redis-6", needs_node=20)
+    program("redis 5", "node_redis.js", ("plain",), (2, 3), library="redis-5")
+    program("redis 5", "node_redis.js", ("cluster",), (2, 3), library="redis-5", waits=True)
+    program("redis 6", "node_redis.js", both, (2, 3), library="redis")
     return rows
 
 
@@ -189,10 +187,9 @@ def _install_when_changed():
 
 
 def install_npm_clients():
-    """The major version of Node. Two runs at once don't install over each other."""
+    """Two runs at once don't install over each other."""
     if not shutil.which("node") or not shutil.which("npm"):
-        raise RuntimeError("there is no node and npm here; Debian's packages are nodejs and npm")
-    version = subprocess.run(["node", "--version"], capture_output=True, timeout=90, check=True).stdout.decode()
+        raise RuntimeError("node or npm is missing; install Node.js 26, which includes npm")
     os.makedirs(INSTALLED, exist_ok=True)
     with open(os.path.join(INSTALLED, "lock"), "w", encoding="ascii") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
@@ -200,7 +197,6 @@ def install_npm_clients():
             _install_when_changed()
         except subprocess.TimeoutExpired:
             raise RuntimeError(f"npm ci was not over after {INSTALL_S} s: is the registry within reach?") from None
-    return int(version.strip().lstrip("v").split(".")[0])
 
 
 def prepare_npm(rows):
@@ -208,14 +204,10 @@ def prepare_npm(rows):
     if not rows:
         return
     try:
-        node_major = install_npm_clients()
+        install_npm_clients()
     except (RuntimeError, OSError, subprocess.SubprocessError) as error:
         for row in rows:
             row.problem(f"not run: {error}")
-        return
-    for row in rows:
-        if node_major < row.needs_node:
-            row.skipped = f"needs Node {row.needs_node}, here is {node_major}"
 
 
 # --- the faults -------------------------------------------------------------------------------------------------------

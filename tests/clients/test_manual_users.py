@@ -58,7 +58,7 @@ def test_the_application(cluster):
     said = program("node", os.path.join(HERE, "manual_user.js"), str(node.port), str(node.port + MOVED_OFFSET),
                    NODE_PATH=os.path.join(INSTALLED, "node_modules"))
     assert said.splitlines() == [f"{name}: ok" for name in
-                                 ("ioredis", "ioredis-6", "iovalkey", "redis", "redis-4", "redis-6")], said
+                                 ("ioredis", "ioredis-5", "iovalkey", "redis", "redis-4", "redis-5")], said
     assert_nothing_was_denied(node)
     assert_denied(node, "shop", (*DANGEROUS, "SET price:tea 0", "GET other"))
 

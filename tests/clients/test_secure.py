@@ -69,7 +69,7 @@ def test_clients_of_npm():
         said = program("node", os.path.join(HERE, "secure.js"), str(cluster.nodes[0].port), cluster.authority.certificate,
                        NODE_PATH=os.path.join(INSTALLED, "node_modules"))
         assert said.splitlines() == [f"{name}: ok" for name in
-                                     ("ioredis", "ioredis-6", "iovalkey", "redis", "redis-4", "redis-6")], said
+                                     ("ioredis", "ioredis-5", "iovalkey", "redis", "redis-4", "redis-5")], said
 
 
 def test_phpredis():

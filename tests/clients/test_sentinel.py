@@ -22,7 +22,8 @@ RECOVERY_S = 3
 SIDEKIQ_7_FREEZE_S = 5  # docs/guide/sentinel.md says why no server could make it three
 APPLICATIONS = {
     "redis-py": [sys.executable, "redis_py_app.py"],
-    "ioredis": ["node", "ioredis_app.js"],
+    "ioredis": ["node", "ioredis_app.js", "ioredis"],
+    "ioredis-5": ["node", "ioredis_app.js", "ioredis-5"],
     "sidekiq": ["sidekiq", "--concurrency", "2", "--require", "./sidekiq_app.rb"],
 }
 

@@ -1,7 +1,9 @@
 'use strict';
 // Writes through ioredis' Sentinel client; test_sentinel.py describes the environment.
+// Usage: ioredis_app.js LIBRARY
 
-const Redis = require('ioredis');
+const library = process.argv[2];
+const Redis = require(library);
 const {setTimeout: sleep} = require('timers/promises');
 
 const sentinels = process.env.SENTINEL_PORTS.split(' ').map((port) => ({host: '127.0.0.1', port: Number(port)}));
@@ -17,7 +19,7 @@ async function main() {
     for (let number = 0; ; number++) {
         const began = now();
         try {
-            await client.sadd('ioredis', number);
+            await client.sadd(library, number);
             console.log(`written ${number}\nworked ${began} ${now()}`);
         } catch (error) {
             console.log('failed', error.message);
