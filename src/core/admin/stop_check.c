@@ -86,6 +86,7 @@ struct stop_verdict stop_check(const struct shard *shard) {
     for (struct member_index member = {0}; member.value < ring_member_count(shard->ring); member.value++) {
         ailments[member.value] = ailments_of(shard, member);
     }
+    /* NOLINTNEXTLINE(clang-analyzer-core.StackAddressEscape): a verdict has no pointer */
     return stop_check_judge(shard->ring, shard->options.keyspaces, shard->self, ailments);
 }
 
