@@ -43,13 +43,21 @@ class Machine:
     def room(self):
         return int(re.search(rb"copy_room=(\d+)", self.node.ask("INFO", "members"))[1])
 
+    def blob_bytes(self):
+        total = 0
+        for path in pathlib.Path(self.node.folder).rglob("*.blob"):
+            with contextlib.suppress(FileNotFoundError):
+                total += path.stat().st_size
+        return total
+
     def make_room(self):
         self.disk_does(f"free {AMPLE >> 10}")
         wait_until(lambda: AMPLE - 1024 * MIB < self.room() < AMPLE, "ample space")
 
     def leave_room(self, size):
         """A flush or a compaction would change the room. A snapshot flushes now, and a start defers compactions. A new
-        leader also stores its unfinished writes again, so the room is measured after the table has been read."""
+        leader also stores its unfinished writes again, so the room is measured after the table has been read.
+        Old log records stay in blob files for a moment, until the node collects all but 4 MiB of that garbage."""
         self.node.ask(*snapshot_request("open"))
         self.node.stop()
         self.disk_does(f"free {AMPLE // 2 >> 10}")
@@ -57,6 +65,7 @@ class Machine:
         wait_until(lambda: self.node.is_ready() and b"copy_room" in self.node.ask("INFO", "members"), "a measured disk")
         self.client = Client(self.node)
         self.table()
+        wait_until(lambda: self.blob_bytes() < 4 * MIB, "old log records to be collected")
         self.make_room()
         self.reserve = AMPLE - self.room()
         self.disk_does(f"free {(self.reserve + size) >> 10}")
@@ -143,7 +152,8 @@ def test_a_restore_that_does_not_fit_changes_nothing():
         machine.node.ask("DEL", 7)
         machine.leave_room(4 * MIB)
         for options in (["--table", "files", "--replace"], ["--database", 0, "--replace"]):
-            assert machine.restore(*options) == ["no-space"], options
+            missing = machine.restore(*options)
+            assert missing == ["no-space"], (options, missing, machine.room())
         assert machine.table()["TableId"] == before and machine.node.ask("EXISTS", 7) == 0
         assert machine.restore() == [] and machine.node.ask("EXISTS", 7) == 1
         machine.node.ask("DEL", 7)
