@@ -90,6 +90,7 @@ static bool may_do_anything(void *self, const struct dynamodb_right *right) {
 static void on_api_reply(void *self, int status, struct view json) {
     struct play_connection *connection = self;
     char head[64];
+    connection->call = NULL;
     if (connection->session.node != NULL && connection->session.node->is_up) {
         (void)snprintf(head, sizeof(head), "*2\r\n:%d\r\n$%zu\r\n", status, json.size);
         buffer_append_view(&connection->input, view_of_string(head));
@@ -103,7 +104,6 @@ static void send_signed_request(struct player *player, struct play_client client
     const struct view region = play_take_word(&words);
     const struct view operation = play_take_word(&words);
     char target[128];
-    struct api_call *call;
     (void)snprintf(target, sizeof(target), "DynamoDB_20120810.%.*s", VIEW_PRINTF(operation));
     if (!matches(VIEW("'*'"), words)) {
         play_fail(player, "'signed-for' takes a region, an operation, and its JSON in single quotes");
@@ -112,7 +112,7 @@ static void send_signed_request(struct player *player, struct play_client client
     const struct api_request request = {
         .target = view_of_string(target), .body = view_slice(words, 1, words.size - 2), .region = region};
     const struct api_caller caller = {.self = client.connection, .may = may_do_anything, .reply = on_api_reply};
-    node_call_api(client.node, client.number, &request, &caller, &call);
+    node_call_api(client.node, client.number, &request, &caller, &client.connection->call);
 }
 
 static void send_commands(struct player *player, struct play_client client, struct view commands) {
@@ -260,7 +260,12 @@ static void resume_reading(struct player *player, struct view *line) {
 }
 
 static void hang_up(struct player *player, struct view *line) {
-    client_named(player, play_take_word(line)).connection->session.hangs_up_at = player->world.now;
+    struct play_connection *connection = client_named(player, play_take_word(line)).connection;
+    if (connection->call != NULL) {
+        service_hang_up(connection->call);
+    } else {
+        connection->session.hangs_up_at = player->world.now;
+    }
 }
 
 static void check(struct player *player, struct view *line) {

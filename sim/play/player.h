@@ -11,6 +11,7 @@ enum { PLAY_NAMES_MAX = 64, PLAY_CONNECTIONS_MAX = 8, PLAY_PATIENCE_MS = 180000 
 struct play_connection {
     struct sim_session session;
     struct buffer input;
+    struct api_call *call; /* its last `signed-for` request, until the reply */
 };
 
 struct play_variable {

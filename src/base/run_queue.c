@@ -216,6 +216,7 @@ void flow_abandon(struct flow *flow, bool only_reads) {
         list_remove_if_linked(&flow->arrival); /* its client might never hear of a refusal */
         return;
     }
+    flow->has_given_up = true;
     queue->departures |= 1;
     if (__builtin_popcount(queue->departures & LAST_SECOND) >= DEPARTURE_TICKS_MIN) {
         queue->patience_ns = max_u64(min_u64(queue->patience_ns, waited_ns / 2), RUN_PATIENCE_MIN_MS * NS_PER_MS);

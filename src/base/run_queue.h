@@ -60,6 +60,7 @@ struct flow {
     bool is_active;
     bool is_favoured;  /* its present command waits as if there were no crowd */
     bool is_refused;   /* it is READY only to be told so */
+    bool has_given_up; /* its client has waited for a reply, and then hung up */
     uint32_t requests; /* for this slice; every few of them read the clock */
     uint32_t operations;
     uint64_t started_ns; /* its part of the window */

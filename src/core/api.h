@@ -108,8 +108,8 @@ struct core_client {
     void *self;
     void (*complete)(void *self, uint64_t token, const struct result *result);
     const struct client_memory *memory; /* NULL: its operations are never postponed */
-    /* Optional: whether nobody waits for that read any more. The core may then complete it with BUSY. */
-    bool (*is_abandoned)(void *self, uint64_t token);
+    /* Optional: whether nobody wants that operation any more. The core may then refuse it, before it has any effect. */
+    bool (*is_abandoned)(void *self, uint64_t token, bool may_write);
 };
 
 /* Exactly one call of `complete` or one accepted `postpone` follows, at the latest at the operation's deadline. */

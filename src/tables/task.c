@@ -287,6 +287,12 @@ static void complete(void *self, uint64_t token, const struct result *result) {
     run_ready(self);
 }
 
+static bool is_abandoned(void *self, uint64_t token, bool may_write) {
+    (void)self;
+    (void)may_write;
+    return submission_of(token)->task->flow.has_given_up;
+}
+
 /* The result follows at once, and is counted then. */
 static bool reserve_read(void *self, uint64_t token, size_t bytes) {
     const struct submission *submission = submission_of(token);
@@ -342,7 +348,7 @@ void scheduler_init(struct scheduler *scheduler, struct shard *core) {
     static const struct client_memory memory = {reserve_read, reserve_write, lacks_reservation, postpone};
     const struct core_facts facts = core_facts(core);
     *scheduler = (struct scheduler){.core = core,
-                                    .client = {.self = scheduler, .complete = complete, .memory = &memory},
+                                    .client = {scheduler, complete, &memory, is_abandoned},
                                     .budget = facts.memory,
                                     .request_count_max = task_fibers_max(facts.memory, facts.shard_count)};
     list_init(&scheduler->ready);

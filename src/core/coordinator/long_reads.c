@@ -154,8 +154,7 @@ void long_read_on_deadline(struct shard *shard, struct request *request) {
 
 bool long_read_is_abandoned(const struct origin *origin) {
     if (origin->kind == ORIGIN_CLIENT) {
-        return origin->client->is_abandoned != NULL &&
-               origin->client->is_abandoned(origin->client->self, origin->token);
+        return origin_client_has_left(origin, false);
     }
     const struct lane *lane = origin->source.lane;
     return origin->is_abandoned ||

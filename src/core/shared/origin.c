@@ -24,6 +24,11 @@ static void answer_client(struct shard *shard, const struct origin *origin, cons
     origin->client->complete(origin->client->self, origin->token, result);
 }
 
+bool origin_client_has_left(const struct origin *origin, bool may_write) {
+    return origin->kind == ORIGIN_CLIENT && origin->client->is_abandoned != NULL &&
+           origin->client->is_abandoned(origin->client->self, origin->token, may_write);
+}
+
 void origin_answer(struct shard *shard, const struct origin *origin, const struct result *result) {
     switch (origin->kind) {
     case ORIGIN_MESSAGE:

@@ -72,6 +72,9 @@ static inline void origin_abandon_if_from(struct origin *origin, const struct so
                             (source->lane != NULL || origin->source.shard == source->shard);
 }
 
+/* Whether the origin is a client of this shard that no longer wants its operation. */
+bool origin_client_has_left(const struct origin *origin, bool may_write);
+
 /* Delivers the result. The origin may start further operations before this returns. */
 void origin_answer(struct shard *shard, const struct origin *origin, const struct result *result);
 void origin_answer_outcome(struct shard *shard, const struct origin *origin, enum outcome outcome, const char *detail);

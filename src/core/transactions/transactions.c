@@ -548,6 +548,12 @@ static void run(struct shard *shard, struct transaction *transaction, uint64_t s
     }
 }
 
+/* The oldest transaction goes first. If those whose clients have timed out stayed in the queue, the retries would wait
+ * behind them and time out in turn, and no client would ever get a reply again. */
+static bool has_queued_in_vain(const struct transaction *transaction) {
+    return (transaction->attempt > 1 || transaction->waits_alone) && origin_client_has_left(&transaction->origin, true);
+}
+
 /* Returns false if the transaction has run out of time or memory, or a request has failed. */
 static bool check_limits(struct shard *shard, struct transaction *transaction) {
     bool is_late = transaction_left_ms(shard, transaction) == 0;
@@ -561,7 +567,7 @@ static bool check_limits(struct shard *shard, struct transaction *transaction) {
         begin_ending(shard, transaction);
     } else if (is_late && transaction->failed_attempts >= REPEATED_FAILURES) {
         end_with(shard, transaction, OUTCOME_NOREPLICAS, (struct view){0}); /* that is what has taken its time */
-    } else if (is_late) {
+    } else if (is_late || has_queued_in_vain(transaction)) {
         end_with(shard, transaction, OUTCOME_REFUSED, VIEW(LOCK_TIMEOUT_ERROR));
     }
     return transaction->phase == PHASE_LOCKING;

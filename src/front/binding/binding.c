@@ -49,8 +49,9 @@ static bool postpone(void *self, uint64_t token, const struct operation *operati
     return postponed_add(front_of(self), token, operation, bytes, moment_of(self).now);
 }
 
-static bool is_abandoned(void *self, uint64_t token) {
-    return scheduling_is_abandoned(front_of(self), token);
+/* Redis runs the writes of a client that has closed its connection, and some clients rely on that. */
+static bool is_abandoned(void *self, uint64_t token, bool may_write) {
+    return !may_write && scheduling_is_abandoned(front_of(self), token);
 }
 
 static const struct client_memory client_memory = {reserve_read, reserve_write, lacks_reservation, postpone};
