@@ -838,11 +838,8 @@ static bool is_idle(struct shop *shop) {
     return is_idle;
 }
 
-static void stop_clients(struct feature_run *run, void *state) {
-    struct shop *shop = state;
-    (void)run;
+static void stop_clients(struct shop *shop) {
     await(shop, is_idle, "liveness: a DynamoDB client cannot finish after healing");
-    table_backups_stop(&shop->backups);
     for (uint32_t i = 0; i < WRITERS; i++) {
         api_client_stop(&shop->writers[i].client);
     }
@@ -850,6 +847,22 @@ static void stop_clients(struct feature_run *run, void *state) {
     api_client_stop(&shop->pager);
     api_client_stop(&shop->operator_client);
     api_client_stop(&shop->tenant);
+}
+
+/* A writer that repeats its request needs room, which small disks have only after their own check. */
+static void stop(struct feature_run *run, void *state) {
+    struct shop *shop = state;
+    if (!run->options->has_small_disks) {
+        stop_clients(shop);
+    }
+    table_backups_stop(&shop->backups);
+}
+
+static void check(struct feature_run *run, void *state) {
+    if (run->options->has_small_disks) {
+        stop_clients(state);
+    }
+    audit(run, state);
 }
 
 static void release(struct feature_run *run, void *state) {
@@ -868,8 +881,8 @@ const struct feature dynamodb_feature = {
                [FEATURE_BEFORE_FAULTS] = prepare,
                [FEATURE_START] = start,
                [FEATURE_HEALING] = stop_new_tasks,
-               [FEATURE_STOP] = stop_clients,
-               [FEATURE_CHECK] = audit,
+               [FEATURE_STOP] = stop,
+               [FEATURE_CHECK] = check,
                [FEATURE_RELEASE] = release},
     .watch = watch,
 };
