@@ -50,6 +50,7 @@ static void add_copy(void *self, struct node *node, bool is_hint, struct view ke
 }
 
 void backup_contents_add_node(struct backup_contents *contents, struct node *node, struct view prefix) {
+    memory_leaf_sync(node->leaf);
     for (uint32_t i = 0; i < node->shard_count; i++) {
         (void)floors_raise(&contents->flushes, &node->shards[i].shard->floor.of);
     }

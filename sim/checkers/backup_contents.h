@@ -13,7 +13,7 @@ struct backup_contents {
 };
 
 void backup_contents_clear(struct backup_contents *contents);
-/* Adds the node's durable copies and hints of the keys with that prefix. */
+/* Syncs the node's disk, as a snapshot does, and adds its copies and hints of the keys with that prefix. */
 void backup_contents_add_node(struct backup_contents *contents, struct node *node, struct view prefix);
 /* The sum of all numbers, hash values and scores in the keys with that prefix. */
 int64_t backup_contents_sum(const struct backup_contents *contents, struct view prefix, struct arena *arena);
