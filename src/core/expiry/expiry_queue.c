@@ -173,25 +173,26 @@ static bool ends_with_fields(const struct object *object) {
     return object->collection != NULL && part_fields_end(object->collection).ms == end_ms(object);
 }
 
+/* A string can remain as a sibling of a later delete. Clients saw the key go then, so it does not expire as well. A
+ * timestamp can run ahead, but a delete that has arrived is not later than the present. */
+static bool was_deleted_in_time(const struct shard *shard, const struct object *object) {
+    const struct value *latest = object_latest(object);
+    return object->collection == NULL && latest != NULL && latest->type == VALUE_TOMBSTONE &&
+           min_u64(written_ms(object), shard_wall(shard).ms) < end_ms(object);
+}
+
 /* 0 if there is none. Without `trees`, the time of a field can be too early, and its check then finds nothing. */
 static uint64_t next_expiry_ms(struct shard *shard, const struct object *object, uint64_t after_ms,
                                struct part_env *trees) {
     const struct wall_time end = {end_ms(object)};
     const struct wall_time after = {after_ms};
-    return expiry_is_due(end, after)
+    return expiry_is_due(end, after) || was_deleted_in_time(shard, object)
                ? 0
                : expiry_sooner(end, part_next_field_expiry(object, after, trees, &shard->scratch)).ms;
 }
 
-/* A string can remain as a sibling of a later delete. Clients saw the key go then, so it does not expire as well. */
-static bool was_deleted_in_time(const struct object *object) {
-    const struct value *latest = object_latest(object);
-    return object->collection == NULL && latest != NULL && latest->type == VALUE_TOMBSTONE &&
-           written_ms(object) < end_ms(object);
-}
-
 static void announce_end(struct shard *shard, struct view key, const struct object *object) {
-    if (was_deleted_in_time(object)) {
+    if (was_deleted_in_time(shard, object)) {
         return;
     }
     if (ends_with_fields(object)) {
