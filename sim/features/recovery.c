@@ -475,6 +475,7 @@ static void prepare(struct feature_run *run, void *state) {
                                              .ledger = ledger,
                                              .task = i == 0 ? CREATE : SWITCH};
     }
+    ledger->is_stopping = true; /* after one copy, because other features wait for a moment without writes */
     api_client_start(&ledger->keepers[0].client);
     for (uint32_t waited = 0; ledger->keepers[0].task == CREATE && waited < PATIENCE_S; waited++) {
         feature_run_pass_s(run, 1);
@@ -484,6 +485,7 @@ static void prepare(struct feature_run *run, void *state) {
 static void start(struct feature_run *run, void *state) {
     struct ledger *ledger = state;
     (void)run;
+    ledger->is_stopping = false;
     for (uint32_t i = 0; i < TELLERS; i++) {
         api_client_start(&ledger->tellers[i].client);
     }
@@ -551,7 +553,6 @@ static void check(struct feature_run *run, void *state) {
 /* The first backup is old enough to be proven. The second is made about when the victims are cut off. */
 static void before_loss(struct feature_run *run, void *state) {
     struct ledger *ledger = state;
-    ledger->is_stopping = false;
     ledger->loss_stage = LOSS_IS_NEAR;
     ledger->keepers[0].task = draw(ledger, 4) != 0 ? TAG : SWITCH; /* a bucket that has just split has no proof */
     ledger->keepers[1].rests_until_ms = true_ms(ledger) + BEFORE_LOSS_MS + draw(ledger, 3000);
