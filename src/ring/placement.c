@@ -19,7 +19,7 @@ void placement_init(struct placement *placement, uint32_t partition_count, uint3
                                     .by_id = ZEROED(uint16_t, seat_count),
                                     .zone_members = ZEROED(uint32_t, seat_count + 1),
                                     .owners = ZEROED(uint16_t, partition_count),
-                                    .pairs = ZEROED(uint32_t, seat_count *seat_count)};
+                                    .pairs = ZEROED(uint32_t, (seat_count * seat_count))};
     for (uint32_t i = 0; i < partition_count; i++) {
         placement->owners[i] = SEAT_NONE;
     }
@@ -41,7 +41,7 @@ void placement_copy(struct placement *to, const struct placement *from) {
     to->by_id = COPY_OF(uint16_t, from->by_id, seats);
     to->zone_members = COPY_OF(uint32_t, from->zone_members, seats + 1);
     to->owners = COPY_OF(uint16_t, from->owners, from->partition_count);
-    to->pairs = COPY_OF(uint32_t, from->pairs, seats *seats);
+    to->pairs = COPY_OF(uint32_t, from->pairs, (seats * seats));
 }
 
 void placement_grow(struct placement *placement, size_t seat_count) {
@@ -50,7 +50,7 @@ void placement_grow(struct placement *placement, size_t seat_count) {
     if (seat_count == before) {
         return;
     }
-    uint32_t *pairs = ZEROED(uint32_t, seat_count *seat_count);
+    uint32_t *pairs = ZEROED(uint32_t, (seat_count * seat_count));
     for (size_t i = 0; i < before; i++) {
         memcpy(&pairs[i * seat_count], &placement->pairs[i * before], before * sizeof(*pairs));
     }
