@@ -161,6 +161,39 @@ bool node_keeps_pending_writes(struct node *node) {
     return keeps_any;
 }
 
+struct vote_search {
+    struct node *node;
+    bool has_stray;
+};
+
+/* Call it only for a node without pending writes, whose family of hints then has nothing but vote records. */
+static bool find_stray_vote(void *self, struct view leaf_key, struct view sealed) {
+    struct vote_search *search = self;
+    struct cluster *cluster = search->node->cluster;
+    struct member_index replicas[ALL_REPLICAS_MAX];
+    struct partition partition;
+    struct view key;
+    uint64_t place;
+    uint32_t slot;
+    (void)sealed;
+    if (!object_place_read(leaf_key, &partition, &place, &key) || log_record_key_decode(key, &slot)) {
+        return true;
+    }
+    search->has_stray = true;
+    for (uint32_t i = ring_all_replicas(cluster->ring, storage_keys_of(partition), replicas); i > 0; i--) {
+        search->has_stray = search->has_stray && cluster_node_of_member(cluster, replicas[i - 1]) != search->node;
+    }
+    return !search->has_stray;
+}
+
+static bool keeps_stray_vote(struct node *node) {
+    struct vote_search search = {.node = node};
+    if (ring_phase(node->cluster->ring) == RING_REST) {
+        memory_leaf_each(node->leaf, LEAF_HINTS, find_stray_vote, &search);
+    }
+    return search.has_stray;
+}
+
 const char *cluster_divergence(struct cluster *cluster) {
     if (merkle_trees_differ(cluster)) {
         return "G5: the replicas of a partition stay different";
@@ -168,6 +201,9 @@ const char *cluster_divergence(struct cluster *cluster) {
     for (struct node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
         if (node_takes_part(node) && node_keeps_pending_writes(node)) {
             return "G9: a node still keeps a hint or a log entry";
+        }
+        if (node_takes_part(node) && keeps_stray_vote(node)) {
+            return "G10: a former replica keeps the log of a partition";
         }
     }
     return disk_divergence(cluster);

@@ -195,24 +195,29 @@ bool final_hint_is_intact(struct cluster *cluster, const struct node *node, stru
            parts_survey(node, key, &hint).is_intact;
 }
 
-struct owner_search {
-    uint64_t generation;
-    struct view key;
-};
-
 static void note_owner(void *self, struct node *node, bool is_hint, struct view key, const struct object *object) {
-    struct owner_search *search = self;
-    (void)node;
+    struct tree_owners *owners = self;
     (void)is_hint;
-    if (object->collection != NULL && object->collection->generation == search->generation) {
-        search->key = key;
+    if (object->collection != NULL) {
+        owners->all = arena_grow(&node->cluster->world->scratch, owners->all, owners->count, sizeof(*owners->all));
+        owners->all[owners->count++] = (struct tree_owner){object->collection->generation, key};
     }
 }
 
-struct view final_owner_of_node(struct cluster *cluster, struct node *node, struct view record_key) {
-    struct owner_search search = {.generation = tree_nodes_generation_of(record_key)};
-    final_each_object(node, &cluster->world->scratch, note_owner, &search);
-    return search.key;
+struct tree_owners final_tree_owners(struct node *node) {
+    struct tree_owners owners = {0};
+    final_each_object(node, &node->cluster->world->scratch, note_owner, &owners);
+    return owners;
+}
+
+struct view final_owner_of_node(struct tree_owners owners, struct view record_key) {
+    const uint64_t generation = tree_nodes_generation_of(record_key);
+    for (size_t i = owners.count; i > 0; i--) {
+        if (owners.all[i - 1].generation == generation) {
+            return owners.all[i - 1].key;
+        }
+    }
+    return (struct view){0};
 }
 
 bool final_has_half(struct cluster *cluster, struct account *account, const struct node *node, struct view first,

@@ -31,8 +31,22 @@ struct durable_copies final_durable_copies_of_dot(struct cluster *cluster, uint3
 struct object final_durable_object(struct cluster *cluster, const struct node *node, struct view key);
 /* False if the node would have a hint of the key after a crash, but not all its tree nodes. */
 bool final_hint_is_intact(struct cluster *cluster, const struct node *node, struct view key);
-/* The key whose part has the tree node of that record on the node's disk; empty if there is none. */
-struct view final_owner_of_node(struct cluster *cluster, struct node *node, struct view record_key);
+
+struct tree_owner {
+    uint64_t generation;
+    struct view key;
+};
+
+struct tree_owners {
+    struct tree_owner *all;
+    size_t count;
+};
+
+/* The collections on the node's disk. They are valid until the disk changes or the world's next event. */
+struct tree_owners final_tree_owners(struct node *node);
+/* The key whose tree has the node of that record; empty if there is none. */
+struct view final_owner_of_node(struct tree_owners owners, struct view record_key);
+
 
 /* The node would hold the value of one of the keys after a crash, and not that of the other. */
 bool final_has_half(struct cluster *cluster, struct account *account, const struct node *node, struct view first,

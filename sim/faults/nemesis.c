@@ -260,7 +260,7 @@ static struct view owner_of_node(struct losing *losing, struct node *node, struc
             return key;
         }
     }
-    const struct view key = final_owner_of_node(losing->nemesis->cluster, node, record_key);
+    const struct view key = final_owner_of_node(final_tree_owners(node), record_key);
     write_u64(&losing->owners, generation);
     write_sized(&losing->owners, key);
     return key;

@@ -9,6 +9,7 @@
 
 struct disk_usage {
     struct node *node;
+    struct tree_owners owners;
     uint64_t bytes[LIMIT_KEYSPACES];
     uint64_t bytes_without_ttl[LIMIT_KEYSPACES][SIM_SHARDS_MOST];
     bool has_orphans;
@@ -28,7 +29,7 @@ static bool add_record(void *self, struct view leaf_key, struct view sealed) {
         return true;
     }
     if (storage_holds_nodes(partition)) {
-        key = final_owner_of_node(cluster, usage->node, key);
+        key = final_owner_of_node(usage->owners, key);
         usage->has_orphans = usage->has_orphans || key.size == 0;
         object = key.size > 0 ? final_durable_object(cluster, usage->node, key) : object_empty();
         cost = bytes.size + CACHE_NODE_OVERHEAD_BYTES;
@@ -80,8 +81,8 @@ static uint64_t counted_bytes(const struct node *node, size_t keyspace) {
 
 static const char *usage_problem(struct node *node, bool is_settled) {
     const struct keyspace_table *table = &node->cluster->keyspaces;
-    struct disk_usage usage = {.node = node};
     memory_leaf_sync(node->leaf);
+    struct disk_usage usage = {.node = node, .owners = final_tree_owners(node)};
     memory_leaf_each(node->leaf, LEAF_OBJECTS, add_record, &usage);
     for (size_t i = 0; i < table->count; i++) {
         if (!keyspace_is_cache(&table->keyspaces[i])) {

@@ -274,9 +274,7 @@ static void on_read(struct shard *shard, const struct parked *parked) {
 
 /* ---- the shard ---- */
 
-static void drop(struct shard *shard, struct acceptor *acceptor) {
-    struct storage *storage = &shard->options.storage;
-    struct vote_key key;
+static void clear_acceptor(struct shard *shard, struct acceptor *acceptor) {
     acceptor_replace_log(shard, acceptor, &(struct log_image){0});
     set_state(shard->acceptors, acceptor, ACCEPTOR_UNUSED);
     acceptor->promise = (struct term){0};
@@ -285,8 +283,18 @@ static void drop(struct shard *shard, struct acceptor *acceptor) {
     list_remove_if_linked(&acceptor->stored.unstored);
     list_remove_if_linked(&acceptor->mergeable);
     list_remove_if_linked(&acceptor->unreported);
-    (void)storage->remove(storage->self, STORAGE_HINTS, storage_votes_of(acceptor->partition),
-                          vote_record_key(acceptor->partition, &key), DURABILITY_INTERVAL, 0);
+}
+
+/* A shard without acceptors can still have a vote record, from a keyspace that was linearizable before its start. */
+void log_store_remove(struct shard *shard, struct partition partition) {
+    struct storage *storage = &shard->options.storage;
+    struct vote_key key;
+    ENSURE(replica_role(shard, partition) == ROLE_FALLBACK);
+    if (shard->acceptors->of != NULL) {
+        clear_acceptor(shard, &shard->acceptors->of[partition.value]);
+    }
+    (void)storage->remove(storage->self, STORAGE_HINTS, storage_votes_of(partition), vote_record_key(partition, &key),
+                          DURABILITY_INTERVAL, 0);
 }
 
 static void allocate_acceptors(struct shard *shard) {
@@ -309,19 +317,15 @@ void log_store_adopt(struct shard *shard) {
         struct acceptor *acceptor = &acceptors->of[i];
         const enum replica_role role = replica_role(shard, acceptor->partition);
         const bool is_needed = role == ROLE_HOLDER || role == ROLE_FORMER;
+        ENSURE(is_needed || acceptor->state == ACCEPTOR_UNUSED);
         if (is_needed && acceptor->state == ACCEPTOR_UNUSED) {
             set_state(acceptors, acceptor, ACCEPTOR_WANTED);
-        } else if (!is_needed && acceptor->state != ACCEPTOR_UNUSED) {
-            drop(shard, acceptor);
         }
     }
 }
 
 void log_store_tick(struct shard *shard) {
     struct log_store *store = shard->log_store;
-    if (ring_phase(shard->ring) == RING_SETTLING) {
-        log_store_adopt(shard);
-    }
     load_some(shard);
     if (store->is_stalled) {
         log_store_ask_for_sync(shard);

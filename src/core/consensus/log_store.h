@@ -32,6 +32,8 @@ void log_store_init(struct shard *shard);
 void log_store_release(struct shard *shard);
 /* The shard's ring or its table of keyspaces has changed, or the shard is starting. */
 void log_store_adopt(struct shard *shard);
+/* Removes the promise and the log of a partition that the shard has handed off. */
+void log_store_remove(struct shard *shard, struct partition partition);
 /* Goes on loading, and makes a checkpoint if one is due. */
 void log_store_tick(struct shard *shard);
 /* The oldest epoch of an entry, or UINT64_MAX if there is none. It is 0 while records are being read. */

@@ -55,9 +55,7 @@ void logs_release(struct shard *shard) {
 /* ---- fitness ---- */
 
 static void hand_over_if_unfit(struct shard *shard, struct leader *leader) {
-    if (acceptor_of(shard, leader->partition) == NULL) {
-        term_end(shard, leader);
-    } else if (leader->role < LEADER_RESIGNS && !pre_vote_may_stand(shard, leader->partition)) {
+    if (leader->role < LEADER_RESIGNS && !pre_vote_may_stand(shard, leader->partition)) {
         term_hand_over(shard, leader);
     }
 }
@@ -71,6 +69,14 @@ void logs_adopt(struct shard *shard) {
             leader_adopt_ring(shard, leader);
         }
     }
+}
+
+void logs_leave(struct shard *shard, struct partition partition) {
+    struct leader *leader = leader_find(shard, partition);
+    if (leader != NULL) {
+        term_end(shard, leader);
+    }
+    log_store_remove(shard, partition);
 }
 
 void logs_check_leader(struct shard *shard, struct partition partition) {

@@ -21,6 +21,8 @@ void logs_init(struct shard *shard, const struct leader_host *host);
 void logs_release(struct shard *shard);
 /* The ring or the table of keyspaces has changed, or the node is starting or shutting down. */
 void logs_adopt(struct shard *shard);
+/* The shard has handed off the partition, and has dropped its keys. */
+void logs_leave(struct shard *shard, struct partition partition);
 /* Sends and stores what this turn has appended, and finishes the terms that have ended. A timer does that too, a little
  * later. */
 void logs_run(struct shard *shard);

@@ -1,6 +1,7 @@
 #include "repair/farewell.h"
 
 #include "base/mutant.h"
+#include "consensus/logs.h"
 #include "links/lane.h"
 #include "members/advance.h"
 #include "repair/filling.h"
@@ -58,6 +59,7 @@ static void on_dropped(struct shard *shard, uint64_t id, bool is_dropped) {
         trees_hold(shard, partition);
     } else if (handoff->state == HANDOFF_DROPPING) {
         replica_leave(shard, partition);
+        logs_leave(shard, partition);
     }
     handoff->state = HANDOFF_UNPROVEN;
     if (shard->replica->former == 0 && shard->cache_index->has_budgets) {
