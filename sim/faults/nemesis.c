@@ -9,6 +9,7 @@
 #include "sim/world/salvage.h"
 #include "store/object_buffer.h"
 
+enum { FIRST_LULL_S = 60, LULL_PERIOD_S = 30, LULL_S = 10 };
 enum { LEAVE_POLL_MS = 5 };
 
 const char *fault_text(enum fault_class fault) {
@@ -103,6 +104,7 @@ void nemesis_start_steward(struct nemesis *nemesis) {
 }
 
 void nemesis_start(struct nemesis *nemesis) {
+    nemesis->started = nemesis->world->now;
     if (nemesis->enabled[FAULT_MEMBERS]) {
         nemesis_start_steward(nemesis);
     }
@@ -534,10 +536,27 @@ static bool strike_with(struct nemesis *nemesis, enum fault_class fault) {
     return false;
 }
 
+/* Faults can come faster than a small cluster recovers, and a long run would then commit nothing for minutes. */
+bool nemesis_is_in_lull(const struct nemesis *nemesis) {
+    const uint64_t elapsed_s = (nemesis->world->now.ns - nemesis->started.ns) / NS_PER_S;
+    return elapsed_s >= FIRST_LULL_S && (elapsed_s - FIRST_LULL_S) % LULL_PERIOD_S < LULL_S;
+}
+
+static void end_lasting_faults(struct cluster *cluster) {
+    memset(cluster->network.cut, 0, sizeof(cluster->network.cut));
+    memset(cluster->network.slow_ns, 0, sizeof(cluster->network.slow_ns));
+    for (struct node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
+        node_set_memory(node, false);
+        node_repair(node);
+    }
+}
+
 static void strike(struct world *world, struct world_event *event) {
     struct nemesis *nemesis = CONTAINER_OF(event, struct nemesis, next);
     enum fault_class fault = (enum fault_class)rng_below(&nemesis->rng, FAULT_BASIC_CLASSES);
-    if (nemesis->enabled[fault]) {
+    if (nemesis_is_in_lull(nemesis)) {
+        end_lasting_faults(nemesis->cluster);
+    } else if (nemesis->enabled[fault]) {
         nemesis->fired[fault] += strike_with(nemesis, fault) ? 1 : 0;
     }
     world_schedule(world, event, rng_below(&nemesis->rng, 2 * nemesis->interval_ns / FAULT_BASIC_CLASSES * 2) + 1);
@@ -574,7 +593,7 @@ static void strike_machine(struct world *world, struct world_event *event) {
     for (uint32_t index = 0; repairs && index < nemesis->cluster->node_count; index++) {
         node_repair(&nemesis->cluster->nodes[index]);
     }
-    if (nemesis->enabled[fault]) {
+    if (nemesis->enabled[fault] && !nemesis_is_in_lull(nemesis)) {
         break_machine(nemesis, fault);
         nemesis->fired[fault]++;
     }

@@ -79,6 +79,7 @@ struct nemesis {
     struct instant last_loss; /* WIPE, CORRUPT, FORGET or RESTORE */
     struct instant disk_lost; /* the last WIPE or RESTORE */
     uint64_t interval_ns;
+    struct instant started;
     struct steward steward;
     struct world_event next;
     struct rng machine_rng;
@@ -104,6 +105,8 @@ void nemesis_init(struct nemesis *nemesis, struct world *world, struct cluster *
 /* Adds the classes of sim/faults/machine_faults.h that the seed draws, for a run that names no classes. */
 void nemesis_draw_machine_faults(struct nemesis *nemesis);
 void nemesis_start(struct nemesis *nemesis);
+/* After the first minute, ten seconds of every thirty have no new fault, and no cut, slow link or bad machine. */
+bool nemesis_is_in_lull(const struct nemesis *nemesis);
 /* For a run that changes its members without the fault class `members`. */
 void nemesis_start_steward(struct nemesis *nemesis);
 /* These four return false if the node is not in a state to be hit. A crash or a pause ends within that time. */
