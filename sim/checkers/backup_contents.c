@@ -141,6 +141,11 @@ struct item_list backup_contents_rows(const struct backup_contents *contents, st
     return collection_list(collection_open(orset_source_of(rows), before_any_expiry, arena));
 }
 
+bool backup_contents_has_gap(const struct backup_contents *contents, struct view key, struct arena *arena) {
+    struct object values;
+    return merge_copies(contents, key, 0, arena, &values)->header.state.partial.count > 0;
+}
+
 int64_t backup_contents_sum(const struct backup_contents *contents, struct view prefix, struct arena *arena) {
     int64_t sum = 0;
     for (struct reader reader = reader_of(buffer_view(&contents->copies)); reader_left(&reader) > 0;) {

@@ -18,5 +18,8 @@ void backup_contents_add_node(struct backup_contents *contents, struct node *nod
 /* The sum of all numbers, hash values and scores in the keys with that prefix. */
 int64_t backup_contents_sum(const struct backup_contents *contents, struct view prefix, struct arena *arena);
 struct item_list backup_contents_rows(const struct backup_contents *contents, struct view key, struct arena *arena);
+/* Whether the collection lacks a write that precedes one that it has. A backup is no snapshot, so that can happen to
+ * writes that overlap it. */
+bool backup_contents_has_gap(const struct backup_contents *contents, struct view key, struct arena *arena);
 
 #endif

@@ -35,6 +35,7 @@ const char *excuse_name(enum excuse excuse) {
         [EXCUSE_RUN_QUEUE] = "run-queue",
         [EXCUSE_SLOW_CLOCK] = "slow-clock",
         [EXCUSE_REMOTE_LOCK] = "remote-lock",
+        [EXCUSE_BACKUP_GAP] = "backup-gap",
     };
     return names[excuse];
 }

@@ -48,6 +48,7 @@ enum excuse {
     EXCUSE_RUN_QUEUE,       /* a reply is late by no more than its command may have waited for a turn */
     EXCUSE_SLOW_CLOCK,      /* a restored time is before a loss, but not by a slow clock that a node went by */
     EXCUSE_REMOTE_LOCK,     /* a write waits for a lock that a client of another region has just taken here */
+    EXCUSE_BACKUP_GAP,      /* a backup has a bucket's tally, but lacks an earlier write that the tally counts */
     EXCUSE_KINDS,
 };
 

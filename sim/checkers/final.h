@@ -47,7 +47,6 @@ struct tree_owners final_tree_owners(struct node *node);
 /* The key whose tree has the node of that record; empty if there is none. */
 struct view final_owner_of_node(struct tree_owners owners, struct view record_key);
 
-
 /* The node would hold the value of one of the keys after a crash, and not that of the other. */
 bool final_has_half(struct cluster *cluster, struct account *account, const struct node *node, struct view first,
                     struct view second, uint32_t value_id);

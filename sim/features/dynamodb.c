@@ -1,5 +1,5 @@
 /* Checks the DynamoDB API under faults (--dynamodb). Its only excuses are that tokens and iterators expire when
- * clocks jump by hours.
+ * clocks jump by hours, and that a backup can lack a write which overlaps it.
  *
  * Writers transfer money between accounts, raise counters with conditions, and put and delete notes. A reader follows
  * the table's stream all the while (table_model.h). In some runs an operator adds and deletes an index and switches the

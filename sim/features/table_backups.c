@@ -23,24 +23,6 @@ static int64_t integer_of(struct view item, struct view name) {
     return attribute_exists(number) && view_to_int64(number_text(number.bytes, digits), &integer) ? integer : 0;
 }
 
-struct table_in_backup table_backup_inspect(const struct backup_contents *contents, struct view name,
-                                            struct arena *arena) {
-    const struct view definition =
-        find_row(backup_contents_rows(contents, catalogue_key(VIEW(""), arena), arena), name);
-    const struct table *table = table_decode(definition, arena);
-    struct table_in_backup found = {.format = definition.size > 0 ? definition.data[0] : 0};
-    for (uint32_t bucket = 0; table != NULL && bucket < table_buckets(table); bucket++) {
-        const struct item_list rows =
-            backup_contents_rows(contents, bucket_key(table, table->indexes, bucket, arena), arena);
-        for (uint32_t i = 0; i < rows.count; i++) {
-            found.items +=
-                row_is_own_item(rows.items[i]->name, directory_range(table, table->indexes, bucket).end) ? 1 : 0;
-        }
-        found.rows += rows.count;
-    }
-    return found;
-}
-
 bool bucket_has_true_tally(struct item_list rows) {
     const struct bucket_state state = bucket_state_decode(find_row(rows, STATE_ROW));
     const struct tally *tally = &state.tally;
@@ -56,24 +38,49 @@ bool bucket_has_true_tally(struct item_list rows) {
             sums.total.digest == tally->total.digest);
 }
 
-static const char *check_tallies(const struct backup_contents *contents, const struct table *table,
-                                 struct arena *arena) {
+/* A tally counts all earlier writes, even those in a gap. That does no harm, because a restore reads only the items. */
+static enum tally_verdict check_tallies(const struct backup_contents *contents, const struct table *table,
+                                        struct arena *arena) {
+    enum tally_verdict verdict = TALLIES_RIGHT;
     for (const struct table_index *index = table->indexes; index < table->indexes + table->index_count; index++) {
         for (uint32_t bucket = 0; index->kind != INDEX_LOCAL && bucket < directory_count(table, index); bucket++) {
-            const struct item_list rows =
-                backup_contents_rows(contents, bucket_key(table, index, bucket, arena), arena);
-            if (!bucket_has_true_tally(rows)) {
-                return "dynamodb: a bucket's tally differs from its rows";
+            const struct view key = bucket_key(table, index, bucket, arena);
+            if (bucket_has_true_tally(backup_contents_rows(contents, key, arena))) {
+                continue;
             }
+            if (!backup_contents_has_gap(contents, key, arena)) {
+                return TALLIES_WRONG;
+            }
+            verdict = TALLIES_EXCUSED;
         }
     }
-    return NULL;
+    return verdict;
+}
+
+struct table_in_backup table_backup_inspect(const struct backup_contents *contents, struct view name,
+                                            struct arena *arena) {
+    const struct view definition =
+        find_row(backup_contents_rows(contents, catalogue_key(VIEW(""), arena), arena), name);
+    const struct table *table = table_decode(definition, arena);
+    struct table_in_backup found = {.format = definition.size > 0 ? definition.data[0] : 0};
+    for (uint32_t bucket = 0; table != NULL && bucket < table_buckets(table); bucket++) {
+        const struct item_list rows =
+            backup_contents_rows(contents, bucket_key(table, table->indexes, bucket, arena), arena);
+        for (uint32_t i = 0; i < rows.count; i++) {
+            found.items +=
+                row_is_own_item(rows.items[i]->name, directory_range(table, table->indexes, bucket).end) ? 1 : 0;
+        }
+        found.rows += rows.count;
+    }
+    found.tallies = table != NULL ? check_tallies(contents, table, arena) : TALLIES_RIGHT;
+    return found;
 }
 
 /* Returns a violation, or NULL. */
-static const char *check_table(const struct backup_contents *contents, struct view name, struct arena *arena) {
-    const struct table *table =
-        table_decode(find_row(backup_contents_rows(contents, catalogue_key(VIEW(""), arena), arena), name), arena);
+static const char *check_table(const struct table_backups *backups, struct arena *arena) {
+    const struct backup_contents *contents = &backups->backup.contents;
+    const struct item_list catalogue = backup_contents_rows(contents, catalogue_key(VIEW(""), arena), arena);
+    const struct table *table = table_decode(find_row(catalogue, backups->table_name), arena);
     uint32_t constants = 0;
     int64_t total = 0;
     for (uint32_t bucket = 0; table != NULL && bucket < table_buckets(table); bucket++) {
@@ -96,8 +103,12 @@ static const char *check_table(const struct backup_contents *contents, struct vi
     if (constants != TABLE_ITEMS - TABLE_FIRST_CONSTANT) {
         return "dynamodb: a backup does not have each unchanged item once";
     }
-    return total != 0 ? "dynamodb: the accounts have lost their total in a backup"
-                      : check_tallies(contents, table, arena);
+    if (total != 0) {
+        return "dynamodb: the accounts have lost their total in a backup";
+    }
+    const enum tally_verdict tallies = check_tallies(contents, table, arena);
+    backups->run->result->excuses.granted[EXCUSE_BACKUP_GAP] += tallies == TALLIES_EXCUSED ? 1 : 0;
+    return tallies == TALLIES_WRONG ? "dynamodb: a bucket's tally differs from its rows" : NULL;
 }
 
 static void on_next(struct world *world, struct world_event *event) {
@@ -108,7 +119,7 @@ static void on_next(struct world *world, struct world_event *event) {
     if (backup->cut.state == CUT_DONE) {
         if (sim_backup_is_whole(backup)) {
             world_trace(world, "a backup is checked after %u pauses", backup->cut.attempt);
-            feature_run_fail(run, check_table(&backup->contents, backups->table_name, &world->scratch));
+            feature_run_fail(run, check_table(backups, &world->scratch));
         }
         sim_backup_release(backup);
     }

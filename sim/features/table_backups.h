@@ -21,10 +21,14 @@ void table_backups_stop(struct table_backups *backups);
 /* Whether the tally in the state row has the sums of the bucket's rows, or is not current. */
 bool bucket_has_true_tally(struct item_list rows);
 
+/* A tally that differs from its rows is excused if its bucket has a gap (backup_contents.h). */
+enum tally_verdict { TALLIES_RIGHT, TALLIES_EXCUSED, TALLIES_WRONG };
+
 struct table_in_backup {
     uint32_t format;
     uint32_t items; /* that a restore would write */
     uint32_t rows;  /* of all kinds, in the table's own buckets */
+    enum tally_verdict tallies;
 };
 
 struct table_in_backup table_backup_inspect(const struct backup_contents *contents, struct view name,

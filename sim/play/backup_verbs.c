@@ -35,11 +35,14 @@ static void await_backup(struct player *player, struct view *line) {
 }
 
 static void inspect_table(struct player *player, struct view *line) {
+    static const char *const verdicts[] = {
+        [TALLIES_RIGHT] = "right", [TALLIES_EXCUSED] = "excused", [TALLIES_WRONG] = "wrong"};
     const struct table_in_backup table =
         table_backup_inspect(&player->backup.contents, play_take_word(line), &player->world.scratch);
     play_set_variable(player, VIEW("format"), text_of_integer(&player->texts, table.format));
     play_set_variable(player, VIEW("items"), text_of_integer(&player->texts, table.items));
     play_set_variable(player, VIEW("rows"), text_of_integer(&player->texts, table.rows));
+    play_set_variable(player, VIEW("tallies"), view_of_string(verdicts[table.tallies]));
 }
 
 const struct verb play_backup_verbs[] = {
