@@ -126,7 +126,7 @@ void ambush_stop(struct ambush *ambush) {
 }
 
 void ambush_watch(struct ambush *ambush, struct node *node, const struct trace_record *record) {
-    if (ambush->state != AMBUSH_WAITING || record->kind != ambush->step || nemesis_is_in_lull(ambush->nemesis) ||
+    if (ambush->state != AMBUSH_WAITING || record->kind != ambush->step || ambush->nemesis->lull.is_on ||
         (record->key.size > 0 && ambush->history != NULL &&
          history_find_key(ambush->history, record->key)->part == PART_NONE)) {
         return;

@@ -537,26 +537,42 @@ static bool strike_with(struct nemesis *nemesis, enum fault_class fault) {
 }
 
 /* Faults can come faster than a small cluster recovers, and a long run would then commit nothing for minutes. */
-bool nemesis_is_in_lull(const struct nemesis *nemesis) {
+static bool is_time_for_lull(const struct nemesis *nemesis) {
     const uint64_t elapsed_s = (nemesis->world->now.ns - nemesis->started.ns) / NS_PER_S;
     return elapsed_s >= FIRST_LULL_S && (elapsed_s - FIRST_LULL_S) % LULL_PERIOD_S < LULL_S;
 }
 
 static void end_lasting_faults(struct cluster *cluster) {
-    memset(cluster->network.cut, 0, sizeof(cluster->network.cut));
-    memset(cluster->network.slow_ns, 0, sizeof(cluster->network.slow_ns));
+    network_heal(&cluster->network);
+    cluster->disk.slow_per_million = 0;
+    cluster->disk.read_error_per_million = 0;
     for (struct node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
         node_set_memory(node, false);
         node_repair(node);
     }
 }
 
+static void follow_lulls(struct nemesis *nemesis) {
+    struct cluster *cluster = nemesis->cluster;
+    if (nemesis->lull.is_on == is_time_for_lull(nemesis)) {
+        return;
+    }
+    world_trace(nemesis->world, "a lull %s", nemesis->lull.is_on ? "ends" : "begins");
+    if (nemesis->lull.is_on) {
+        cluster->network.faults = nemesis->lull.network;
+        cluster->disk = nemesis->lull.disk;
+        nemesis->lull.is_on = false;
+    } else {
+        nemesis->lull = (struct nemesis_lull){true, cluster->network.faults, cluster->disk};
+        end_lasting_faults(cluster);
+    }
+}
+
 static void strike(struct world *world, struct world_event *event) {
     struct nemesis *nemesis = CONTAINER_OF(event, struct nemesis, next);
     enum fault_class fault = (enum fault_class)rng_below(&nemesis->rng, FAULT_BASIC_CLASSES);
-    if (nemesis_is_in_lull(nemesis)) {
-        end_lasting_faults(nemesis->cluster);
-    } else if (nemesis->enabled[fault]) {
+    follow_lulls(nemesis);
+    if (nemesis->enabled[fault] && !nemesis->lull.is_on) {
         nemesis->fired[fault] += strike_with(nemesis, fault) ? 1 : 0;
     }
     world_schedule(world, event, rng_below(&nemesis->rng, 2 * nemesis->interval_ns / FAULT_BASIC_CLASSES * 2) + 1);
@@ -593,7 +609,7 @@ static void strike_machine(struct world *world, struct world_event *event) {
     for (uint32_t index = 0; repairs && index < nemesis->cluster->node_count; index++) {
         node_repair(&nemesis->cluster->nodes[index]);
     }
-    if (nemesis->enabled[fault] && !nemesis_is_in_lull(nemesis)) {
+    if (nemesis->enabled[fault] && !nemesis->lull.is_on) {
         break_machine(nemesis, fault);
         nemesis->fired[fault]++;
     }

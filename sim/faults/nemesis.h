@@ -61,6 +61,13 @@ struct nemesis_leave {
     struct instant until; /* it is cut short */
 };
 
+/* After the first minute, about ten seconds of every thirty have no faults within a region. */
+struct nemesis_lull {
+    bool is_on;
+    struct network_faults network; /* these two are restored when it ends */
+    struct disk_faults disk;
+};
+
 struct nemesis {
     struct world *world;
     struct cluster *cluster;
@@ -80,6 +87,7 @@ struct nemesis {
     struct instant disk_lost; /* the last WIPE or RESTORE */
     uint64_t interval_ns;
     struct instant started;
+    struct nemesis_lull lull;
     struct steward steward;
     struct world_event next;
     struct rng machine_rng;
@@ -105,8 +113,6 @@ void nemesis_init(struct nemesis *nemesis, struct world *world, struct cluster *
 /* Adds the classes of sim/faults/machine_faults.h that the seed draws, for a run that names no classes. */
 void nemesis_draw_machine_faults(struct nemesis *nemesis);
 void nemesis_start(struct nemesis *nemesis);
-/* After the first minute, ten seconds of every thirty have no new fault, and no cut, slow link or bad machine. */
-bool nemesis_is_in_lull(const struct nemesis *nemesis);
 /* For a run that changes its members without the fault class `members`. */
 void nemesis_start_steward(struct nemesis *nemesis);
 /* These four return false if the node is not in a state to be hit. A crash or a pause ends within that time. */

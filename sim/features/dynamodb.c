@@ -46,6 +46,8 @@ enum writer_task {
 };
 
 enum { ABANDONED_ATTEMPT_MS = 10000 };
+/* A token lasts ten minutes. This leaves room for clocks that are two minutes apart, and for a slow last attempt. */
+enum { REPEATING_MS = 7 * 60 * 1000 };
 
 struct writer {
     struct api_client client;
@@ -56,6 +58,7 @@ struct writer {
     uint32_t item;
     uint32_t payee;
     int64_t number; /* an amount, or a value of the counter */
+    struct instant repeats_until;
     /* The last transfer with an attempt in doubt. That attempt can still be running after a later one has succeeded. */
     uint32_t doubtful_write;
     struct instant doubtful_until;
@@ -185,6 +188,7 @@ static void draw_task(struct writer *writer) {
         writer->item = draw_below(shop, TABLE_ACCOUNTS);
         writer->payee = (writer->item + 1 + draw_below(shop, TABLE_ACCOUNTS - 1)) % TABLE_ACCOUNTS;
         writer->number = 1 + draw_below(shop, 1000);
+        writer->repeats_until = instant_after_ms(shop->run->world.now, REPEATING_MS);
     } else if (writer->task == TASK_READ_COUNTER) {
         writer->item = TABLE_ACCOUNTS + draw_below(shop, TABLE_COUNTERS);
         writer->number = shop->counters[writer->item - TABLE_ACCOUNTS];
@@ -195,6 +199,9 @@ static void draw_task(struct writer *writer) {
 
 static void writer_ask(struct api_client *client) {
     struct writer *writer = CONTAINER_OF(client, struct writer, client);
+    if (writer->task == TASK_TRANSFER && client->run->world.now.ns > writer->repeats_until.ns) {
+        writer->goes_on = false;
+    }
     if (!writer->goes_on) {
         if (writer->shop->is_stopping) {
             return;
