@@ -2,6 +2,8 @@
 
 /* A node's clock counts whole milliseconds. */
 enum { CLOCK_MARGIN_MS = 2 };
+/* A write that was sent again to a new leader has waited at least this long for the old one. */
+enum { FAILOVER_MS = 200 };
 
 void global_history_release(struct global_history *history) {
     arena_release(&history->arena);
@@ -30,10 +32,25 @@ static void mark_earlier(struct global_history *history, uint32_t write) {
     }
 }
 
+/* A deposed leader can append a late copy of a write that its successor has acknowledged. If the majority is then lost,
+ * that copy is committed instead, with a later time. The write is no longer known to be earlier than any other. */
+static bool excuse_late_copy(struct global_history *history, uint32_t number) {
+    struct global_write *write = &history->writes[number];
+    if (!write->may_have_late_copy || history->awaits_loss) {
+        return false;
+    }
+    write->may_have_late_copy = false;
+    history->late_copies++;
+    for (struct version_edge *edge = history->edges; edge < history->edges + history->edge_count; edge++) {
+        edge->earlier = edge->earlier == number ? 0 : edge->earlier;
+    }
+    return true;
+}
+
 const char *global_history_order(struct global_history *history, uint32_t earlier, uint32_t later) {
     history->mark++;
     mark_earlier(history, earlier);
-    if (earlier == later || history->writes[later].mark == history->mark) {
+    if (earlier == later || (history->writes[later].mark == history->mark && !excuse_late_copy(history, later))) {
         return "a replaced or deleted value is back";
     }
     add_edge(history, earlier, later);
@@ -110,6 +127,7 @@ struct item_access global_history_begin_write(struct global_history *history, ui
     access.write = history->latest[item] =
         add_write(history, (struct global_write){.item = item,
                                                  .outcome = CALL_IN_DOUBT,
+                                                 .began = history->world->now,
                                                  .is_delete = is_delete,
                                                  .expires_s = expires_s,
                                                  .may_be_lost = history->awaits_loss && is_damaged(history, client),
@@ -195,6 +213,8 @@ const char *global_history_end_write(struct global_history *history, const struc
         return has_failed(write) && write->was_seen ? "a write that has failed is visible" : NULL;
     }
     write->acknowledged = history->world->now;
+    write->may_have_late_copy =
+        write->may_be_lost && instant_after_ms(write->began, FAILOVER_MS).ns <= write->acknowledged.ns;
     history->written[access->client][access->item] = access->write;
     if (!global_history_is_steady(history, access)) {
         return NULL;
@@ -233,7 +253,10 @@ const char *global_history_check_final(struct global_history *history, uint32_t 
     if (history->writes[value].was_replaced || is_obsolete(history, value)) {
         return "a replaced or deleted value is back";
     }
-    return history->writes[value].mark == history->mark ? "a write is lost to an earlier one" : NULL;
+    const bool is_earlier = history->writes[value].mark == history->mark;
+    return is_earlier && !(excuses_loss && history->writes[value].may_have_late_copy)
+               ? "a write is lost to an earlier one"
+               : NULL;
 }
 
 void global_history_settle(struct global_history *history, const uint32_t values[GLOBAL_ITEMS]) {

@@ -18,13 +18,15 @@ struct global_write {
     uint64_t expiry_mark; /* a hash of the eventID of the stream record that has marked its expiry, or 0 */
     uint32_t item;
     enum api_outcome outcome;
+    struct instant began;
     struct instant acknowledged;
     bool is_delete;
-    uint64_t expires_s; /* 0: never */
-    bool may_be_lost;   /* it began just before its replica lost data */
-    bool was_seen;      /* in a replica that has lost no data */
-    bool was_replaced;  /* likewise */
-    uint32_t previous;  /* write of the same item */
+    uint64_t expires_s;      /* 0: never */
+    bool may_be_lost;        /* it began just before its replica lost data */
+    bool may_have_late_copy; /* it also took long enough to have been sent again */
+    bool was_seen;           /* in a replica that has lost no data */
+    bool was_replaced;       /* likewise */
+    uint32_t previous;       /* write of the same item */
     uint32_t last_edge;
     uint64_t mark;
 };
@@ -55,9 +57,10 @@ struct item_access {
 struct global_history {
     const struct world *world;
     bool has_true_clocks;
-    uint32_t switching; /* the regions whose clients may be changing to another replica */
-    uint32_t damaged;   /* the regions whose clients use a replica that loses data */
-    bool awaits_loss;   /* that loss is yet to come */
+    uint32_t switching;   /* the regions whose clients may be changing to another replica */
+    uint32_t damaged;     /* the regions whose clients use a replica that loses data */
+    bool awaits_loss;     /* that loss is yet to come */
+    uint32_t late_copies; /* the writes that were excused for taking effect after their reply */
 
     struct arena arena;
     struct global_write *writes;

@@ -7,8 +7,10 @@
  *   4. Some runs then move the tables' home, or destroy a majority or a whole region, and end with a second audit.
  *      Others end with a backlog on a narrow link, or with full disks (global_bulk.c).
  *
- * The only excuse is for a write that a replica took between the first audit and its loss, and that no client has seen
- * in an intact replica. */
+ * The only excuse is for a write that a replica took between the first audit and its loss. It may be missing if no
+ * client has seen it in an intact replica, and may count as later than its reply if it was slow enough to be sent
+ * twice.
+ */
 #include "sim/features/global/global_state.h"
 
 #include "sim/features/majority_loss.h"
@@ -251,7 +253,7 @@ static void check(struct feature_run *run, void *state) {
 
 static void release(struct feature_run *run, void *state) {
     struct global_run *global = state;
-    (void)run;
+    run->result->excuses.granted[EXCUSE_REGION_LOST] += global->history.late_copies;
     global_history_release(&global->history);
     arena_release(&global->replies);
 }

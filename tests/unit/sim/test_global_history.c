@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-enum { ITEM = 7, EAST = 0, WEST = REGION_CLIENTS, WEST_REGION = 1, STEP_MS = 10 };
+enum { ITEM = 7, EAST = 0, WEST = REGION_CLIENTS, WEST_REGION = 1, STEP_MS = 10, FAILOVER_MS = 400 };
 
 static struct world world;
 static struct global_history history;
@@ -111,6 +111,36 @@ static void a_loss_excuses_only_unshipped_writes(void **state) {
     assert_false(may_end_with(values[ITEM]));
 }
 
+static uint32_t slow_put(uint32_t client) {
+    const struct item_access access = global_history_begin_write(&history, client, ITEM, false, 0);
+    world.now = instant_after_ms(world.now, FAILOVER_MS);
+    assert_null(global_history_end_write(&history, &access, CALL_ACCEPTED));
+    world.now = instant_after_ms(world.now, STEP_MS);
+    return access.write;
+}
+
+static void only_a_slow_write_before_a_loss_may_come_late(void **state) {
+    (void)state;
+    history.has_true_clocks = true;
+    const uint32_t early = slow_put(WEST);
+    history.damaged = 1U << WEST_REGION;
+    history.awaits_loss = true;
+    const uint32_t quick = put(WEST);
+    const uint32_t slow = slow_put(WEST);
+    const uint32_t intact = slow_put(EAST);
+    const uint32_t last = put(EAST);
+    assert_non_null(global_history_order(&history, last, slow));
+    history.awaits_loss = false;
+    assert_non_null(global_history_order(&history, last, early));
+    assert_non_null(global_history_order(&history, last, quick));
+    assert_non_null(global_history_order(&history, last, intact));
+    assert_false(may_end_with(quick));
+    assert_true(may_end_with(slow));
+    assert_null(global_history_order(&history, last, slow));
+    assert_int_equal(history.late_copies, 1);
+    assert_non_null(global_history_order(&history, slow, last));
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(only_true_clocks_order_unrelated_writes, set_up, tear_down),
@@ -119,6 +149,7 @@ int main(void) {
         cmocka_unit_test_setup_teardown(a_deleted_value_does_not_return, set_up, tear_down),
         cmocka_unit_test_setup_teardown(earlier_and_refused_deletes_explain_nothing, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_loss_excuses_only_unshipped_writes, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(only_a_slow_write_before_a_loss_may_come_late, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
