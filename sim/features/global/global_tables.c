@@ -8,9 +8,7 @@
  *      Others end with a backlog on a narrow link, or with full disks (global_bulk.c).
  *
  * The only excuse is for a write that a replica took between the first audit and its loss. It may be missing if no
- * client has seen it in an intact replica, and may count as later than its reply if it was slow enough to be sent
- * twice.
- */
+ * client has seen it in an intact replica, and may take effect after its reply if it was slow. */
 #include "sim/features/global/global_state.h"
 
 #include "sim/features/majority_loss.h"
