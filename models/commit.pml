@@ -19,11 +19,10 @@
 #ifndef LOCKS
 #define LOCKS 3
 #endif
-/* The keys that the transaction first sends in an atomic batch, a SETTLE. Other deltas arrive only in a MERGE. A commit
- * in one slot that publishes has both keys there. The model lets that batch tear, as the record must not rely on it. */
+/* The keys that the transaction first sends in an atomic batch, a SETTLE. Other deltas arrive only in a MERGE. */
 #if defined(TRANSFER)
 #define BATCH BIT(DESTINATION)
-#elif !defined(BATCH)
+#else
 #define BATCH 0
 #endif
 /* How many drivers may run at once. */
@@ -228,12 +227,8 @@ inline handshake(n, m) {
     }
 
 /* A SETTLE that is not answered in time may still arrive. */
-#ifdef MUTANT_ABORTS_DECIDED
-#define SETTLE_FAILS(k) :: d_step { AWAITS(k) -> drop_is_sent = true; record = 0; stop(0) }
-#else
 #define SETTLE_FAILS(k) \
     :: d_step { AWAITS(k) -> unanswered = WITHOUT(unanswered, k); settles = settles | (locked & BIT(k)) }
-#endif
 
 #define LATE_SETTLE(k) :: d_step { HAS(settles, k) && CAN_SETTLE(k) -> write_delta(k, BIT(k)); unlock(BIT(k), true) }
 

@@ -105,10 +105,9 @@ void campaign_print_result(const struct run_options *options, const struct run_r
     printf("workload: %s\n", result->plan);
     printf("simulated %.1f s, %llu events, %llu frames delivered\n", (double)result->simulated_ns / 1e9,
            (unsigned long long)result->events, (unsigned long long)result->deliveries);
-    printf("%llu operations: %llu ok, %llu failed, %llu in doubt; %llu versions, %llu second rounds, %llu hints\n",
+    printf("%llu operations: %llu ok, %llu failed, %llu in doubt; %llu versions, %llu hints\n",
            (unsigned long long)result->operations, (unsigned long long)result->ok, (unsigned long long)result->failed,
-           (unsigned long long)result->in_doubt, (unsigned long long)result->stamps,
-           (unsigned long long)result->second_rounds, (unsigned long long)result->hints);
+           (unsigned long long)result->in_doubt, (unsigned long long)result->stamps, (unsigned long long)result->hints);
     excuse_counts_print(&result->excuses, result->operations);
     if (!result->passed) {
         printf("violation: %s\n", result->violation);

@@ -7,13 +7,10 @@
     X(REUSE_DOT, "reuse-dot", "a restarted replica goes on with the actor of the run before and a counter from one")   \
     X(MERGE_WITHOUT_DOTS, "merge-without-dots", "merging does not compare dots with the other's context")              \
     X(ANSWER_COVERS_SIBLINGS, "answer-covers-siblings", "a put answers with the whole object's context")               \
-    X(SKIP_SECOND_ROUND, "skip-second-round", "SET is answered after its first round whatever replicas kept")          \
-    X(CLOCK_BELOW_BOUND, "clock-below-bound", "a restart begins its clock at the civil time alone")                    \
     X(INDOUBT_IS_FAILED, "indoubt-is-failed", "a put that may have landed is reported as certainly not done")          \
     X(EVENT_OF_FAILED_WRITE, "event-of-failed-write", "a write that was refused publishes its events")                 \
     X(EXPIRY_REPEATED, "expiry-repeated", "a write over an expired key announces the expiry again")                    \
     X(EXPIRY_PROGRESS_IGNORED, "expiry-progress-ignored", "a new announcer does not resume where the last one was")    \
-    X(NO_HANDOVER, "no-handover", "a request does not wait for the former coordinator")                                \
     X(READS_UNCHECKED, "reads-unchecked", "overlapping reads are not repeated after a recent write")                   \
     X(PIPELINE_OVERLAPS, "pipeline-overlaps", "a command does not wait for earlier ones on other keys")                \
     X(REWIND_REVIVES, "rewind-revives", "a leader that sets its time back forgets what had expired")                   \
@@ -37,7 +34,6 @@
     X(EXPIRED_FIELD_COUNTS_ON, "expired-field-counts-on", "HINCRBY adds to a field that has expired")                  \
     X(EXPIRED_FIELDS_STAY, "expired-fields-stay", "expired fields are never reclaimed")                                \
     X(HASH_OUTLIVES_FIELDS, "hash-outlives-fields", "a hash still exists after its last field has expired")            \
-    X(FALLBACK_IS_OWNER, "fallback-is-owner", "a fallback counts for the owners that a strict quorum asks for")        \
     X(HANDOFF_UNSYNCED, "handoff-unsynced", "an owner acknowledges a hint before it is durable")                       \
     X(HINT_FORGOTTEN_AT_BOOT, "hint-forgotten-at-boot", "a restarted fallback does not look for the hints it holds")   \
     X(HINT_DROPPED, "hint-dropped", "a fallback acknowledges a hint and keeps nothing")                                \
@@ -47,9 +43,7 @@
     X(MEMBER_UNWRITTEN, "member-unwritten", "a member that is there already is not written when it is added again")    \
     X(SCORE_IS_SET, "score-is-set", "ZINCRBY sets the score that it comes to")                                         \
     X(KEY_UNHELD, "key-unheld", "a transaction does not hold its keys")                                                \
-    X(GROUP_IN_PIECES, "group-in-pieces", "the keys of a group are sent to its owners one by one")                     \
     X(ABSENT_WORKER_TAKES, "absent-worker-takes", "a blocked client that has hung up still takes an item")             \
-    X(LIST_ANYWHERE, "list-anywhere", "commands on lists go to any owner, not to the first in reach")                  \
     X(TREE_IGNORES_WRITES, "tree-ignores-writes", "a tree that is being built misses the writes behind its cursor")    \
     X(SUMMARY_MISSES_WRITES, "summary-misses-writes", "a write changes its Merkle tree only in memory")                \
     X(EXPIRED_COUNT_FROZEN, "expired-count-frozen", "an expired key stays counted after it is overwritten")            \
@@ -57,7 +51,6 @@
     X(CENSUS_TELLS_BEYOND, "census-tells-beyond", "SCAN tells what lies behind its cursor too")                        \
     X(EXCHANGE_ONE_WAY, "exchange-one-way", "an exchange sends what the other lacks and asks for nothing")             \
     X(ROLLED_BACK_SERVES, "rolled-back-serves", "a node whose disk is as it was some time ago is believed")            \
-    X(INFORMED_BY_ONE, "informed-by-one", "a wiped replica is believed once it has met one owner, not all")            \
     X(REAP_CHANGED, "reap-changed", "an owner reaps whatever it holds, not only the proven tombstone")                 \
     X(FLUSH_TAKES_OLD, "flush-takes-old", "what arrives from below the floor of a flush is stored")                    \
     X(FLUSH_OF_OTHERS, "flush-of-others", "what arrives is held to the floor of the first database, not of its own")   \

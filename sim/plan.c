@@ -40,6 +40,7 @@ enum {
     DRAW_GLOBAL_TABLES,
     DRAW_RECOVERY,
     DRAW_SMALL_DISKS,
+    DRAW_LINEARIZABLE_KEYSPACE,
 };
 
 static uint64_t draw(uint64_t seed, uint64_t number, uint64_t bound) {
@@ -88,6 +89,10 @@ void plan_trees(const struct run_plan *plan, struct cluster_options *options) {
 bool plan_has_switches(const struct run_options *options) {
     return options->switches == SWITCHES_DRAWN ? one_in(options, DRAW_SWITCHES, 4) && !options->has_small_disks
                                                : options->switches == SWITCHES_SOME;
+}
+
+bool plan_checks_eventual_keys(const struct run_options *options) {
+    return !plan_has_switches(options) && !options->loses_majority && !one_in(options, DRAW_LINEARIZABLE_KEYSPACE, 4);
 }
 
 /* The tokens of DynamoDB's transactions rely on the length of their TTL. */

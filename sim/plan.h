@@ -42,6 +42,8 @@ void plan_keyspaces(const struct run_plan *plan, struct rng *rng, struct keyspac
 void plan_add_usual_keys(const struct run_plan *plan, struct history *history);
 void plan_add_transacted_keys(const struct run_plan *plan, struct history *history);
 /* Whether nodes leave a wrong clock uncorrected, as they must when they have heard too few others (links/clocks.h). */
+/* Whether --linearizable checks an eventual keyspace instead. */
+bool plan_checks_eventual_keys(const struct run_options *options);
 bool plan_trusts_own_clocks(const struct run_options *options);
 /* Whether an operator switches the keyspace of --linearizable. */
 bool plan_has_switches(const struct run_options *options);

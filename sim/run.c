@@ -95,9 +95,6 @@ static void init_workload(struct run *run, const struct run_options *options) {
         key->partition = ring_partition_of_key(run->cluster.ring, view_of_string(key->name)).value;
     }
     element_account_init(&run->elements, &run->account, &run->cluster);
-    if (run->history.key_count > usual_key_count) {
-        isolation_init(&run->isolation, &run->cluster, &run->history);
-    }
     convergence_init(&run->convergence, &run->cluster, &run->history, &run->account);
     const uint32_t clients[CLIENT_ROLES] = {[CLIENT_USUAL] = options->client_count,
                                             [CLIENT_TRANSACTING] = plan->has_transactions ? TRANSACTING_CLIENTS : 0,
@@ -134,8 +131,7 @@ static void run_init(struct run *run, const struct run_options *options) {
     run->guests.history = &run->history;
     init_workload(run, options);
     if (options->has_regions) {
-        run->regions =
-            region_run_new(&run->region_plan, &run->nemesis, &run->workload, &run->elements, &run->isolation);
+        run->regions = region_run_new(&run->region_plan, &run->nemesis, &run->workload, &run->elements);
     }
 }
 
@@ -148,9 +144,6 @@ static void run_release(struct run *run) {
     groups_release(&run->groups);
     redo_check_release(&run->redo_check);
     convergence_release(&run->convergence);
-    if (run->isolation.cluster != NULL) {
-        isolation_release(&run->isolation);
-    }
     guests_stop(&run->guests);
     guests_release(&run->guests);
     cluster_release(&run->cluster);
@@ -315,7 +308,6 @@ static void collect(struct run *run, const struct run_options *options, struct r
     }
     result->excuses = excuse_counts_of(&run->history);
     result->stamps = run->account.stamps;
-    result->second_rounds = run->second_rounds;
     result->hints = run->hints;
     plan_describe(&run->plan, result->plan, sizeof(result->plan));
     region_plan_describe(&run->region_plan, result->plan, sizeof(result->plan));

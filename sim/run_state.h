@@ -29,7 +29,6 @@ struct run {
     struct element_account elements;
     struct nemesis nemesis;
     struct workload workload;
-    struct isolation isolation;
     struct convergence convergence;
     struct guests guests;
     struct upgrades upgrades;
@@ -40,7 +39,6 @@ struct run {
     struct ambush ambush;
     struct redo_check redo_check;
     struct rng rng;
-    uint64_t second_rounds;
     uint64_t repairs;
     uint64_t fastest_clock_ms; /* the latest time of any clock when a freed value was stored */
     bool has_converged;        /* the final check has found all replicas equal */

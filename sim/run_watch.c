@@ -164,22 +164,11 @@ static void note_unread(struct run *run, struct key_record *key) {
     }
 }
 
-/* With strict quorums a fallback's copy is only an extra one, and excuses nothing. */
-static void note_sloppy(struct run *run, struct view key) {
-    if (!reads_are_strict(run) && replica_may_fail(run)) {
-        excuse_open(history_find_key(&run->history, key), EXCUSE_SLOPPY_QUORUM, run->world.now);
-    }
-}
-
-/* A fallback that read for owners out of reach keeps what it saw, and unless quorums are strict that counts for R. So
- * does the copy of an owner that misses a write while the partition moves, and is a fallback afterwards. */
-static void note_fallback(struct run *run, const struct node *node, struct view key) {
-    struct partition partition = ring_partition_of_key(run->cluster.ring, key);
-    const struct shard *shard = node->shards[partition_shard(partition, node->shard_count)].shard;
-    uint32_t other_owners;
-    (void)ring_other_owners(shard->ring, partition, &other_owners);
-    if (replica_family(shard, partition) == STORAGE_HINTS || other_owners > 0) {
-        note_sloppy(run, key);
+/* Strict quorums overlap, so they excuse nothing. */
+static void note_sloppy(struct run *run, struct view name) {
+    struct key_record *key = history_find_key(&run->history, name);
+    if (key != NULL && !reads_are_strict(run) && replica_may_fail(run)) {
+        excuse_open(key, EXCUSE_SLOPPY_QUORUM, run->world.now);
     }
 }
 
@@ -259,36 +248,50 @@ static void note_merged(struct run *run, const struct key_record *key) {
     }
 }
 
+static void note_prepared(struct run *run, const struct trace_record *record) {
+    struct key_record *key = history_find_key(&run->history, record->key);
+    if (key != NULL && record->kind == TRACE_PREPARED_DELTA) {
+        key->prepared.at = run->world.now;
+        key->prepared.time = record->object->context.greatest;
+    } else if (key != NULL && key->prepared.at.ns != 0) {
+        key->prepared.merged_at = run->world.now;
+        key->prepared.time.value =
+            key->prepared.time.value > record->object->context.greatest.value ? key->prepared.time.value : 0;
+    }
+}
+
 static void watch(void *watcher, struct sim_shard *shard, const struct trace_record *record) {
     struct run *run = watcher;
     struct node *node = shard->node;
     if (world_traces(&run->world)) {
         trace_line(&run->world, node->index, record);
     }
+    if (record->kind == TRACE_SLOPPY) {
+        note_sloppy(run, record->key);
+        return;
+    }
     struct workload *workload = &run->workload;
     if (!detection_holds(&run->nemesis, &run->history, node, record, workload->violation,
                          sizeof(workload->violation))) {
         run->world.failed = true;
     }
-    isolation_watch(&run->isolation, shard->shard, record);
     check_freed(run, record);
     ambush_watch(&run->ambush, node, record);
     run_check_redo(run, redo_check_watch(&run->redo_check, record));
     if (shard->index == 0) {
         guests_watch(&run->guests, node, record);
     }
-    run->second_rounds += record->kind == TRACE_SECOND_ROUND ? 1 : 0;
     if (record->kind == TRACE_HINTED) {
-        note_sloppy(run, record->key);
         run->hints++;
     } else if (record->kind == TRACE_UNREAD) {
         note_unread(run, history_find_key(&run->history, record->key));
-    } else if (record->kind == TRACE_STORED) {
-        note_fallback(run, node, record->key);
     } else if (record->kind == TRACE_STAMPED) {
         check_stamped(run, record);
     } else if (record->kind == TRACE_REDO_MERGE) {
         note_merged(run, history_find_key(&run->history, record->key));
+        note_prepared(run, record);
+    } else if (record->kind == TRACE_PREPARED_DELTA) {
+        note_prepared(run, record);
     } else if (record->kind == TRACE_LEFT) {
         note_left(run, node, (uint32_t)record->dot.n);
     } else if (record->kind == TRACE_LET_GO) {
@@ -388,7 +391,6 @@ static void check_groups(struct run *run, const struct node *node, uint64_t just
 static void node_gone(void *self, struct node *node) {
     struct run *run = self;
     check_groups(run, node, 100 * NS_PER_MS);
-    isolation_look_again(&run->isolation);
     account_forget_node(&run->account, node->index);
 }
 
@@ -456,7 +458,6 @@ static void report(void *self, const char *problem) {
 
 static void node_back(void *self, struct node *node) {
     struct run *run = self;
-    isolation_look_again(&run->isolation);
     element_account_forget_node(&run->elements, node);
     final_each_object(node, &run->world.scratch, recall, run);
 }
@@ -465,9 +466,16 @@ static void node_back(void *self, struct node *node) {
 static bool count_copies(struct run *run, const struct key_record *key, uint32_t value_id,
                          struct durable_copies *ret_copies) {
     struct view name = view_of_string(key->name);
+    const struct op_record *writer = &run->history.operations[run->history.writer_of[value_id]];
+    if (key->prepared.time.value != 0 && key->prepared.at.ns >= writer->start.ns) {
+        /* Either this is the write, or a later transaction has locked the key after the write's own entry. */
+        *ret_copies = final_logged_copies(&run->cluster, key->regions, name, key->prepared.time);
+        if (ret_copies->owners >= cluster_copies_min(&run->cluster)) {
+            return true;
+        }
+    }
     if (!key_has_causal_account(key)) {
         struct dot dot;
-        const struct op_record *writer = &run->history.operations[run->history.writer_of[value_id]];
         if (!element_account_dot_of(&run->elements, key, writer, &dot)) {
             return false;
         }

@@ -217,7 +217,7 @@ static void run_del(struct attempt *attempt) {
     if (job->size > 0) {
         history_abandon_resets(&attempt->history, attempt->node);
     }
-    (void)orset_clear(&attempt->write, (struct dot_set){0});
+    (void)orset_clear(&attempt->write);
     attempt->history.awaiting_resets[attempt->node] |= job->size > 0 ? attempt->known : 0;
 }
 

@@ -321,19 +321,6 @@ static void notice_second_coordinator(struct account *account, const struct acco
     }
 }
 
-/* The first stamp of the SET of which this is the second; NULL when it is none. (A second round may also end
- * unstamped.) */
-static struct stamp_record *first_stamp(const struct account_key *key, const struct stamp_record *stamp) {
-    for (size_t index = key->count; index-- > 0;) {
-        struct stamp_record *first = key->stamps[index];
-        if (first->is_again && first->made_by == stamp->made_by && first->value_id == stamp->value_id) {
-            return first;
-        }
-    }
-    return NULL;
-}
-
-/* By its coordinator, and by whoever named it between its first stamp and its second. */
 static void replaces_what_was_held(struct account_key *key, struct stamp_record *stamp, const struct held *own,
                                    const struct object *object) {
     bool is_surely = stamp->value_id != 0;
@@ -341,14 +328,6 @@ static void replaces_what_was_held(struct account_key *key, struct stamp_record 
         const struct stamp_record *held = key->stamps[own->stamps[index]];
         if (is_surely || context_contains(&object->context, held->dot)) {
             stamp_replaces(stamp, held->index);
-        }
-    }
-    const struct stamp_record *first = first_stamp(key, stamp);
-    for (size_t index = 0; first != NULL && index + 1 < key->count; index++) {
-        const struct stamp_record *other = key->stamps[index];
-        bool was_held = other->held_by > 0 || other->left.ns >= first->made.ns;
-        if (was_held && context_contains(&object->context, other->dot)) {
-            stamp_replaces(stamp, (uint32_t)index);
         }
     }
 }
@@ -470,16 +449,8 @@ static void on_stamped(struct account *account, struct account_key *key, uint32_
     } else {
         replaces_what_was_held(key, stamp, own, record->object);
     }
-    struct stamp_record *earlier = first_stamp(key, stamp);
-    /* Of a tombstone nobody can tell: its first round's second may have ended unstamped, and this be another's. */
-    if (earlier != NULL && stamp->value_id != 0 && object_find(record->object, earlier->dot) != NULL) {
-        account_violate(account, "a second stamp leaves its first beside it", "G17", key, record->dot, stamp->value_id);
-    }
     if (stamp->value_id == 0) {
         replaces_for_deleters(account, key, stamp, record->object);
-    }
-    if (earlier != NULL) {
-        earlier->is_again = false;
     }
     if (record->is_proposed) {
         continue_draft(key, record->object);
@@ -737,11 +708,6 @@ void account_watch(struct account *account, uint32_t node, uint32_t shard, struc
         hold_nothing(account_key_of(account, record->key), place_of(node, record->is_hint), account->world->now);
     } else if (record->kind == TRACE_TREE_DIVERGED) {
         account->loss_found = account->world->now;
-    } else if (record->kind == TRACE_SECOND_ROUND) {
-        struct stamp_record *first = stamp_find(account_key_of(account, record->key), record->dot);
-        if (first != NULL) {
-            first->is_again = true;
-        }
     }
 }
 
@@ -753,10 +719,6 @@ void account_forget_node(struct account *account, uint32_t node) {
         struct account_key *key = CONTAINER_OF(at, struct account_key, node);
         hold_nothing(key, place_of(node, false), account->world->now);
         hold_nothing(key, place_of(node, true), account->world->now);
-        for (size_t index = 0; index < key->count; index++) {
-            struct stamp_record *stamp = key->stamps[index];
-            stamp->is_again = stamp->is_again && stamp->made_by != node;
-        }
     }
 }
 

@@ -18,7 +18,6 @@ struct stamp_record {
     struct instant left; /* when the last node dropped it */
     struct instant made;
     uint32_t index;
-    bool is_again;   /* of a SET that is about to be stamped again: several may be, of one node on one key */
     bool is_reaped;  /* a tombstone that some owner let go: what it replaced is rightly gone */
     bool is_buried;  /* a value that such a tombstone covers, or of a pruned actor: nobody may ever hold it again */
     bool is_pruned;  /* its actor's entry went from some vector: from then on no context tells that it was seen */

@@ -12,16 +12,13 @@ static const double false_alarm_chance = 1e-6;
 /* Grants per 1,000 operations: five to fifteen times the mean of the workload that needs the excuse most. The ceiling
  * of an excuse without a row is 0, so only one run in ten may need it at all. */
 static const uint16_t ceilings[EXCUSE_KINDS] = {
-    [EXCUSE_IN_DOUBT] = 5,       [EXCUSE_SLOPPY_QUORUM] = 15,
-    [EXCUSE_STALE_REPLICA] = 6,  [EXCUSE_FLUSH] = 25,
-    [EXCUSE_UNREAD] = 3,         [EXCUSE_LOST_DATA] = 1,
-    [EXCUSE_OTHER_REGION] = 150, [EXCUSE_COORDINATOR_CHANGE] = 1,
-    [EXCUSE_PAUSED_NODE] = 3,    [EXCUSE_KEY_BY_KEY] = 1,
-    [EXCUSE_PURGE_WAITS] = 1,    [EXCUSE_STALE_USERS] = 20,
-    [EXCUSE_LAG_UNKNOWN] = 75,   [EXCUSE_REGION_LOST] = 30,
-    [EXCUSE_SILENT_NODE] = 20,   [EXCUSE_EXPIRY_FAILOVER] = 1,
-    [EXCUSE_MISSED_RENEWAL] = 1, [EXCUSE_EVICTING_DELETE] = 1,
-    [EXCUSE_CLOCKS_JUMPED] = 8,  [EXCUSE_RUN_QUEUE] = 1,
+    [EXCUSE_IN_DOUBT] = 5,       [EXCUSE_SLOPPY_QUORUM] = 15,  [EXCUSE_STALE_REPLICA] = 6,
+    [EXCUSE_FLUSH] = 25,         [EXCUSE_UNREAD] = 3,          [EXCUSE_LOST_DATA] = 1,
+    [EXCUSE_OTHER_REGION] = 150, [EXCUSE_PAUSED_NODE] = 3,     [EXCUSE_KEY_BY_KEY] = 1,
+    [EXCUSE_PURGE_WAITS] = 1,    [EXCUSE_STALE_USERS] = 20,    [EXCUSE_LAG_UNKNOWN] = 75,
+    [EXCUSE_REGION_LOST] = 30,   [EXCUSE_SILENT_NODE] = 20,    [EXCUSE_EXPIRY_FAILOVER] = 1,
+    [EXCUSE_MISSED_RENEWAL] = 1, [EXCUSE_EVICTING_DELETE] = 1, [EXCUSE_CLOCKS_JUMPED] = 8,
+    [EXCUSE_RUN_QUEUE] = 1,
 };
 
 static bool has_usual_faults(const struct run_options *options) {

@@ -2,6 +2,7 @@
 
 #include "members/roster.h"
 #include "sim/checkers/final.h"
+#include "sim/checkers/stored_logs.h"
 #include "sim/faults/recent_faults.h"
 #include "sim/checkers/redo_check.h"
 #include "sim/clients/solo.h"
@@ -10,8 +11,6 @@
 #include "shared/shard_state.h"
 
 enum { LOOK_MS = 250 };
-
-#define CLOSED_HERE (~EXCUSE_BIT(COORDINATOR_CHANGE))
 
 /* A paused node, or a message that waits behind a network partition, can hold a write for any length of time. So can a
  * redo record that no disk shows. */
@@ -115,7 +114,8 @@ static bool is_quiet(const struct convergence *convergence, const struct key_rec
     bool is_flushing = (key->windows.open & EXCUSE_BIT(FLUSH)) != 0;
     return key->writes_pending == 0 && key->stalled_disks == 0 &&
            key->may_land_until.ns < convergence->cluster->world->now.ns &&
-           (!is_flushing || flush_is_over(convergence, view_of_string(key->name)));
+           (!is_flushing || flush_is_over(convergence, view_of_string(key->name))) &&
+           !stored_logs_write_key(convergence->cluster, view_of_string(key->name));
 }
 
 /* The two counters of a pair converge together; any other key is its own partner. */
@@ -170,8 +170,7 @@ static void close_windows(struct convergence *convergence) {
         const struct key_record *key = &history->keys[index];
         uint32_t open = key->windows.open | history->keys[partner_of(history, index)].windows.open;
         has_converged[index] =
-            ((open & CLOSED_HERE) != 0 ||
-             (key->recent_regions | history->keys[partner_of(history, index)].recent_regions) != 0) &&
+            (open != 0 || (key->recent_regions | history->keys[partner_of(history, index)].recent_regions) != 0) &&
             is_quiet(convergence, key);
         has_candidates = has_candidates || has_converged[index];
     }
@@ -182,7 +181,7 @@ static void close_windows(struct convergence *convergence) {
     for (uint32_t index = 0; index < history->key_count; index++) {
         if (has_converged[index] && has_converged[partner_of(history, index)]) {
             struct key_record *key = &history->keys[index];
-            uint32_t closed = key->windows.open & CLOSED_HERE;
+            uint32_t closed = key->windows.open;
             world_trace(world, "the replicas of %s have converged", key->name);
             excuse_close(key, closed, world->now);
             key->recent_regions &= regions_still_reading(history, key);
@@ -194,11 +193,6 @@ static void close_windows(struct convergence *convergence) {
 
 static void look(struct world *world, struct world_event *event) {
     struct convergence *convergence = CONTAINER_OF(event, struct convergence, look);
-    if (!faults_are_recent(convergence->cluster, convergence->history)) {
-        for (uint32_t index = 0; index < convergence->history->key_count; index++) {
-            excuse_close(&convergence->history->keys[index], EXCUSE_BIT(COORDINATOR_CHANGE), world->now);
-        }
-    }
     extend_landing_times(convergence);
     forget_repaired_disks(convergence);
     if (members_are_at_rest(convergence->cluster)) {

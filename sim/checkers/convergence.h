@@ -3,7 +3,8 @@
  *
  *   - all owners hold the same records of the key, durably, and no other node holds a copy or a hint;
  *   - no change of members is under way, and no client is writing the key;
- *   - no write in doubt can still arrive or be replayed, and every node that is up knows of the latest flush.
+ *   - no log has a write of it, and no write in doubt can still arrive or be replayed;
+ *   - every node that is up knows of the latest flush.
  *
  * The clients' expectations then restart from what the replicas agreed on. Whether that state is a rightful one is for
  * the account to judge (sim/checkers/account.h). Looking changes nothing in the cluster, so it leaves a seed's trace as

@@ -140,6 +140,11 @@ static bool has_entries(struct view bytes) {
     return false;
 }
 
+struct pending_search {
+    bool counts_log_records;
+    bool has_found;
+};
+
 /* A damaged vote counts as lost, and its replica copies the others'. */
 static bool find_pending_write(void *self, struct view leaf_key, struct view sealed) {
     struct partition partition;
@@ -147,18 +152,19 @@ static bool find_pending_write(void *self, struct view leaf_key, struct view sea
     struct view bytes;
     uint64_t place;
     uint32_t slot;
+    struct pending_search *search = self;
     if (!object_place_read(leaf_key, &partition, &place, &key) || !storage_holds_votes(partition)) {
-        *(bool *)self = true;
+        search->has_found = true;
     } else if (seal_open(sealed, place, &bytes)) {
-        *(bool *)self = log_record_key_decode(key, &slot) || has_entries(bytes);
+        search->has_found = log_record_key_decode(key, &slot) ? search->counts_log_records : has_entries(bytes);
     }
-    return !*(bool *)self;
+    return !search->has_found;
 }
 
-bool node_keeps_pending_writes(struct node *node) {
-    bool keeps_any = false;
-    memory_leaf_each(node->leaf, LEAF_HINTS, find_pending_write, &keeps_any);
-    return keeps_any;
+bool node_keeps_pending_writes(struct node *node, bool counts_log_records) {
+    struct pending_search search = {.counts_log_records = counts_log_records};
+    memory_leaf_each(node->leaf, LEAF_HINTS, find_pending_write, &search);
+    return search.has_found;
 }
 
 struct vote_search {
@@ -199,7 +205,7 @@ const char *cluster_divergence(struct cluster *cluster) {
         return "G5: the replicas of a partition stay different";
     }
     for (struct node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
-        if (node_takes_part(node) && node_keeps_pending_writes(node)) {
+        if (node_takes_part(node) && node_keeps_pending_writes(node, true)) {
             return "G9: a node still keeps a hint or a log entry";
         }
         if (node_takes_part(node) && keeps_stray_vote(node)) {

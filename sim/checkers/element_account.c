@@ -80,15 +80,17 @@ struct causes causes_find(const struct element_account *elements, const struct e
     const struct history *history = elements->account->history;
     const struct element_log *log = &key->described->log;
     const bool has_doubts = (key->described->windows.open & EXCUSE_BIT(IN_DOUBT)) != 0;
+    const struct instant now = elements->account->world->now;
+    const struct instant since = key->described->prepared.merged_at.ns == now.ns ? key->described->prepared.at : now;
     struct causes causes = {0};
     for (size_t index = log->change_count; index-- > 0;) {
         const struct change *change = &log->changes[index];
         const struct op_record *operation = &history->operations[change->operation];
-        if (!has_doubts && operation->start.ns + UNDER_WAY_S_MAX * NS_PER_S < elements->account->world->now.ns) {
+        if (!has_doubts && operation->start.ns + UNDER_WAY_S_MAX * NS_PER_S < since.ns) {
             break;
         }
-        const bool is_under_way = operation->outcome == OP_PENDING ||
-                                  excuse_lands_by(key->described, operation).ns >= elements->account->world->now.ns;
+        const bool is_under_way =
+            operation->outcome == OP_PENDING || excuse_lands_by(key->described, operation).ns >= since.ns;
         const bool adds = change->kind == CHANGE_ADD && change->element == element && includes_increments;
         const bool deletes = change->deadline_ms != 0 && change->deadline_ms <= latest_clock_ms(elements);
         if (is_under_way && !operation_is_flush(operation->name) &&
@@ -129,7 +131,7 @@ static struct version_record *find_version(const struct element_account *element
     for (struct map_node *node = map_first(&elements->versions, hash_of_dot(dot)); node != NULL;
          node = map_next(node)) {
         struct version_record *version = CONTAINER_OF(node, struct version_record, node);
-        if (version->key == key && dot_equal(version->held.version.dot, dot) && !version->write->is_withdrawn) {
+        if (version->key == key && dot_equal(version->held.version.dot, dot)) {
             return version;
         }
     }
@@ -213,7 +215,7 @@ static bool may_have_expired(const struct element_account *elements, const struc
 static bool is_dead(const struct element_account *elements, const struct element_key *key,
                     struct version_record *version, const struct contents *contents) {
     const struct version *held = &version->held.version;
-    if (version->held.kind == VALUE_TOMBSTONE || version->write->is_withdrawn || version->has_expired ||
+    if (version->held.kind == VALUE_TOMBSTONE || version->has_expired ||
         held->time.value <= element_flush_floor(elements, key)) {
         return true;
     }
@@ -446,13 +448,13 @@ static void note_stored_proposals(struct element_account *elements, struct eleme
     const struct dot_set stored = contents_dots(&contents, scratch_of(elements));
     for (struct write_record **link = &key->only_proposed; *link != NULL;) {
         struct write_record *write = *link;
-        if (!write->is_withdrawn && !dot_set_overlaps(stored, write->dots)) {
+        if (!dot_set_overlaps(stored, write->dots)) {
             link = &write->next_proposed;
             continue;
         }
         *link = write->next_proposed;
         write->is_only_proposed = false;
-        if (write->removed_without_cause != NULL && !write->is_withdrawn) {
+        if (write->removed_without_cause != NULL) {
             element_violate(elements, key, "G1", write->removed_without_cause, CAUSELESS_REMOVAL);
         }
         increments_check_once(elements, key, write);
@@ -588,16 +590,12 @@ static void note_stable(struct element_account *elements, struct element_key *ke
 void element_account_watch(struct element_account *elements, const struct node *node,
                            const struct trace_record *record) {
     struct element_key *key = element_key_of(elements, history_find_key(elements->account->history, record->key));
-    struct write_record *proposal = key->proposed[node->index];
     if (record->kind == TRACE_STAMPED && !key->is_unfollowed) {
         note_stamped(elements, key, node, record);
     } else if (record->kind == TRACE_PROPOSED && !key->is_unfollowed) {
         note_proposal(elements, key, node, record->object);
     } else if (record->kind == TRACE_REDO_MERGE) {
         note_merging(elements, key, record->object);
-    } else if (record->kind == TRACE_UNSTAMPED && proposal != NULL) {
-        proposal->is_withdrawn = true;
-        key->assigned = element_keep_dots(elements, dot_set_minus(key->assigned, proposal->dots, scratch_of(elements)));
     } else if (record->kind == TRACE_REAPED || record->kind == TRACE_FORGOTTEN || record->kind == TRACE_PRUNED) {
         note_stable(elements, key, node, record);
     }
@@ -726,7 +724,7 @@ const char *element_account_judge_field(const struct element_account *elements, 
 
 static bool has_surviving_removal(const struct version_record *version, struct dot_set survivors) {
     for (const struct removal_record *removal = version->removals; removal != NULL; removal = removal->next) {
-        if (!removal->write->is_withdrawn && dot_set_overlaps(survivors, removal->write->dots)) {
+        if (dot_set_overlaps(survivors, removal->write->dots)) {
             return true;
         }
     }

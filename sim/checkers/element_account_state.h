@@ -20,7 +20,6 @@ struct write_record {
     struct dot_set part_dots; /* those that only the part has */
     struct instant made;
     uint32_t node;
-    bool is_withdrawn;     /* a proposal that no replica took; its dots are assigned again */
     bool is_only_proposed; /* no store has had it, and its attempt may be void */
     struct write_record *next_proposed;
     /* A void attempt can be proposed after its command has ended. That is a violation only if it is stored. */
@@ -28,7 +27,7 @@ struct write_record {
 };
 
 static inline bool write_has_happened(const struct write_record *write) {
-    return !write->is_withdrawn && !write->is_only_proposed;
+    return !write->is_only_proposed;
 }
 
 struct removal_record {

@@ -17,7 +17,6 @@ const char *excuse_name(enum excuse excuse) {
         [EXCUSE_UNREAD] = "unread",
         [EXCUSE_TYPE_CONFLICT] = "type-conflict",
         [EXCUSE_LOST_DATA] = "lost-data",
-        [EXCUSE_COORDINATOR_CHANGE] = "coordinator-change",
         [EXCUSE_PAUSED_NODE] = "paused-node",
         [EXCUSE_KEY_BY_KEY] = "key-by-key",
         [EXCUSE_PURGE_WAITS] = "purge-waits",

@@ -18,16 +18,14 @@ enum excuse {
     EXCUSE_NONE,
 
     /* Windows. */
-    EXCUSE_IN_DOUBT,           /* a write in doubt may be on some replicas only, or still on its way */
-    EXCUSE_SLOPPY_QUORUM,      /* a fallback's copy may count for a quorum, so reads and writes need not meet */
-    EXCUSE_STALE_REPLICA,      /* a replica that lost data may count for a quorum */
-    EXCUSE_FLUSH,              /* a flush is under way */
-    EXCUSE_UNREAD,             /* a write went ahead without a read quorum */
-    EXCUSE_TYPE_CONFLICT,      /* the key holds a string and elements as siblings */
-    EXCUSE_LOST_DATA,          /* a disk or a record was lost, and has not been repaired yet */
-    EXCUSE_OTHER_REGION,       /* a region uses the key, and may lack the writes of another */
-    EXCUSE_COORDINATOR_CHANGE, /* nodes disagree about the key's coordinator; sim/checkers/isolation.c closes this
-                                  window */
+    EXCUSE_IN_DOUBT,      /* a write in doubt may be on some replicas only, or still on its way */
+    EXCUSE_SLOPPY_QUORUM, /* a request has found no majority, and has gone on without a leader */
+    EXCUSE_STALE_REPLICA, /* a replica that lost data may count for a quorum */
+    EXCUSE_FLUSH,         /* a flush is under way */
+    EXCUSE_UNREAD,        /* a write went ahead without a read quorum */
+    EXCUSE_TYPE_CONFLICT, /* the key holds a string and elements as siblings */
+    EXCUSE_LOST_DATA,     /* a disk or a record was lost, and has not been repaired yet */
+    EXCUSE_OTHER_REGION,  /* a region uses the key, and may lack the writes of another */
 
     /* Single events. */
     EXCUSE_PAUSED_NODE, /* no reply came from a paused node */

@@ -7,6 +7,7 @@
 #include "sim/checkers/divergence.h"
 #include "sim/checkers/parts.h"
 #include "sim/checkers/redo_check.h"
+#include "sim/checkers/stored_logs.h"
 #include "sim/clients/solo.h"
 #include "store/object_buffer.h"
 #include "store/seal.h"
@@ -142,6 +143,21 @@ static bool is_in(uint32_t regions, const struct node *node) {
     return regions == 0 || (regions >> node->region & 1) != 0;
 }
 
+struct durable_copies final_logged_copies(struct cluster *cluster, uint32_t regions, struct view key,
+                                          struct hybrid_time time) {
+    struct durable_copies copies = {0};
+    for (const struct node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
+        const struct stored_deltas logged = stored_logs_deltas(cluster, node, key);
+        bool has_it = false;
+        for (size_t i = 0; i < logged.count && is_in(regions, node); i++) {
+            has_it = has_it || logged.deltas[i].context.greatest.value == time.value;
+        }
+        copies.all += has_it ? 1 : 0;
+        copies.owners += has_it && counts_as_replica(cluster, node, key) ? 1 : 0;
+    }
+    return copies;
+}
+
 struct durable_copies final_durable_copies(struct cluster *cluster, uint32_t regions, struct account *account,
                                            struct view key, uint32_t value_id) {
     struct durable_copies copies = {0};
@@ -153,6 +169,10 @@ struct durable_copies final_durable_copies(struct cluster *cluster, uint32_t reg
         }
         bool is_own = durable_object(cluster, node, LEAF_OBJECTS, key, &object) &&
                       account_is_covered(account, key, value_id, &object);
+        const struct stored_deltas logged = is_own ? (struct stored_deltas){0} : stored_logs_deltas(cluster, node, key);
+        for (size_t i = 0; i < logged.count && !is_own; i++) {
+            is_own = account_is_covered(account, key, value_id, &logged.deltas[i]);
+        }
         bool is_hint = durable_object(cluster, node, LEAF_HINTS, key, &object) &&
                        account_is_covered(account, key, value_id, &object);
         copies.all += is_own || is_hint ? 1 : 0;
@@ -161,12 +181,25 @@ struct durable_copies final_durable_copies(struct cluster *cluster, uint32_t reg
     return copies;
 }
 
+static bool has_dot(struct cluster *cluster, const struct object *object, struct dot dot) {
+    return context_contains(&object->context, dot) ||
+           dot_set_has(contents_of_header(object, &cluster->world->scratch).part_dots, dot);
+}
+
 static bool has_dot_durably(struct cluster *cluster, const struct node *node, enum leaf_family family, struct view key,
                             struct dot dot) {
     struct object object;
-    return durable_object(cluster, node, family, key, &object) &&
-           (context_contains(&object.context, dot) ||
-            dot_set_has(contents_of_header(&object, &cluster->world->scratch).part_dots, dot));
+    if (durable_object(cluster, node, family, key, &object) && has_dot(cluster, &object, dot)) {
+        return true;
+    }
+    const struct stored_deltas logged =
+        family == LEAF_OBJECTS ? stored_logs_deltas(cluster, node, key) : (struct stored_deltas){0};
+    for (size_t i = 0; i < logged.count; i++) {
+        if (has_dot(cluster, &logged.deltas[i], dot)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 struct durable_copies final_durable_copies_of_dot(struct cluster *cluster, uint32_t regions, struct view key,
@@ -220,14 +253,30 @@ struct view final_owner_of_node(struct tree_owners owners, struct view record_ke
     return (struct view){0};
 }
 
+static bool stores_value(struct cluster *cluster, struct account *account, const struct node *node, struct view key,
+                         uint32_t value_id) {
+    struct object object;
+    return durable_object(cluster, node, LEAF_OBJECTS, key, &object) &&
+           account_is_covered(account, key, value_id, &object);
+}
+
+static bool logs_value(struct cluster *cluster, struct account *account, const struct node *node, struct view key,
+                       uint32_t value_id) {
+    const struct stored_deltas logged = stored_logs_deltas(cluster, node, key);
+    for (size_t i = 0; i < logged.count; i++) {
+        if (account_is_covered(account, key, value_id, &logged.deltas[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A replica merges an entry key by key, and keeps it in its log until all are stored. */
 bool final_has_half(struct cluster *cluster, struct account *account, const struct node *node, struct view first,
                     struct view second, uint32_t value_id) {
-    struct object object;
-    bool has_first = durable_object(cluster, node, LEAF_OBJECTS, first, &object) &&
-                     account_is_covered(account, first, value_id, &object);
-    bool has_second = durable_object(cluster, node, LEAF_OBJECTS, second, &object) &&
-                      account_is_covered(account, second, value_id, &object);
-    return has_first != has_second;
+    const bool has_first = stores_value(cluster, account, node, first, value_id);
+    return has_first != stores_value(cluster, account, node, second, value_id) &&
+           !logs_value(cluster, account, node, has_first ? second : first, value_id);
 }
 
 bool final_is_home(struct cluster *cluster, const struct node *owner, struct view key, const struct object *object) {
@@ -564,7 +613,7 @@ bool final_is_tidy(struct cluster *cluster, const struct account *account) {
         }
     }
     for (uint32_t i = 0; i < cluster->node_count; i++) {
-        if (node_keeps_pending_writes(&cluster->nodes[i])) {
+        if (node_keeps_pending_writes(&cluster->nodes[i], false)) {
             return false;
         }
     }
@@ -576,7 +625,7 @@ void final_check(struct cluster *cluster, struct history *history, struct elemen
     for (uint32_t index = 0; index < cluster->node_count; index++) {
         struct node *node = &cluster->nodes[index];
         memory_leaf_complete_all(node->leaf);
-        if (node_keeps_pending_writes(node)) {
+        if (node_keeps_pending_writes(node, false)) {
             char what[160] = "";
             memory_leaf_each(node->leaf, LEAF_HINTS, name_record, what);
             snprintf(what + strlen(what), sizeof(what) - strlen(what), " kept at node %u", index);

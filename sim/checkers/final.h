@@ -23,6 +23,9 @@ struct durable_copies {
 struct durable_copies final_durable_copies(struct cluster *cluster, uint32_t regions, struct account *account,
                                            struct view key, uint32_t value_id);
 
+/* The nodes whose logs have the key's delta with that greatest time. */
+struct durable_copies final_logged_copies(struct cluster *cluster, uint32_t regions, struct view key,
+                                          struct hybrid_time time);
 /* Like final_durable_copies(), for one dot. */
 struct durable_copies final_durable_copies_of_dot(struct cluster *cluster, uint32_t regions, struct view key,
                                                   struct dot dot);

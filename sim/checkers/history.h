@@ -165,6 +165,12 @@ struct key_record {
     bool may_inherit_expiry;        /* solo: an addition without a read quorum may have kept that TTL */
     enum key_part part;
     struct instant unread; /* a write of it went on though too few owners could be read, the last time */
+    /* A transaction that commits through the logs can be answered before any store has its delta. */
+    struct {
+        struct instant at;        /* of the key's latest prepared entry */
+        struct hybrid_time time;  /* the greatest of its delta, until a leader begins to merge that; then 0 */
+        struct instant merged_at; /* the last time that a leader began such a merge */
+    } prepared;
     struct instant mended; /* by a hint or a read, at some owner, the last time */
     uint32_t twin;         /* of a pair: the other counter. What was added stands at the first of them */
     bool is_apart;         /* the keys of its pair or scenario lie in different slots */

@@ -35,12 +35,11 @@ static const char *lock_problem(const struct shard *shard, const struct request 
         const struct request *waiter = CONTAINER_OF(node, struct request, waiting);
         /* Transactions with footprints let other requests go first, but keep their order among themselves. */
         uint64_t *previous_id = &previous_ids[has_footprints && waiter->operation.kind == OPERATION_LOCK ? 1 : 0];
-        /* Other requests may pass those that wait for a handover or for woken clients. Transactions that hold no lock
+        /* Other requests may pass those that wait for woken clients. Transactions that hold no lock
          * go by their age. */
         const bool goes_by_age = waiter->operation.kind == OPERATION_LOCK && waiter->operation.lock.may_wait;
-        const bool is_ordered = request_reads_before_writing(waiter) && !request_has(waiter, OPERATION_DELEGATED) &&
-                                !waiter->has_yielded && !goes_by_age;
-        /* Upkeep never waits for a handover, so it can get ahead of earlier writes, but never behind later ones. */
+        const bool is_ordered = request_reads_before_writing(waiter) && !waiter->has_yielded && !goes_by_age;
+        /* Upkeep never waits for woken clients, so it can get ahead of earlier writes, but never behind later ones. */
         const bool may_pass = waiter->operation.kind == OPERATION_UPKEEP && !request_is_linearizable(waiter);
         if (waiter->state != REQUEST_QUEUED || !timer_is_scheduled(&waiter->deadline.timer)) {
             return "a request in a lock's queue has a deadline, and has not started";
@@ -58,21 +57,17 @@ static const char *lock_problem(const struct shard *shard, const struct request 
 
 /* ---- requests ---- */
 
-/* A second round reads or applies again. */
-static bool has_valid_round(const struct request *request) {
-    if (request->state == REQUEST_AGREEING) {
-        return request->write.round == 1;
-    }
-    if (request_awaits_acknowledgements(request)) {
-        return request->write.round == 1 || request->write.round == 2;
-    }
-    return request->write.round == 0 ||
-           (request->write.round == 1 && (request->state == REQUEST_READING || request->state == REQUEST_APPLYING));
+static bool knows_whether_sent(const struct request *request) {
+    return request->write.is_sent == (request->state == REQUEST_AGREEING || request->state == REQUEST_COMMITTING);
 }
 
+/* The lock of a request at a leader ends with the term, even if the request still waits for W nodes. */
 static bool needs_lock(const struct request *request) {
-    return (request_reads_before_writing(request) || request->state == REQUEST_PROPOSED) &&
-           request->state != REQUEST_QUEUED && request->state != REQUEST_CONFIRMING;
+    if (request->agreement.needs_no_lock) {
+        return false;
+    }
+    return request_reads_before_writing(request) && request->state != REQUEST_QUEUED &&
+           request->state != REQUEST_CONFIRMING;
 }
 
 static const char *request_problem(const struct shard *shard, const struct request *request, bool is_among_locked) {
@@ -84,8 +79,8 @@ static const char *request_problem(const struct shard *shard, const struct reque
     if (!may_follow && !timer_is_scheduled(&request->deadline.timer)) {
         return "a request has a deadline";
     }
-    if (!has_valid_round(request)) {
-        return "a request's round is 0 until its write is sent, and then 1 or 2";
+    if (!knows_whether_sent(request)) {
+        return "a request's write counts as sent exactly while it is being committed";
     }
     if (needs_lock(request) && !request->holds_key) {
         return "a request that reads before it writes holds its key";
@@ -138,8 +133,7 @@ static const char *key_problem(const struct transaction *transaction, const stru
     const bool is_locking = transaction->phase == PHASE_LOCKING;
     const bool is_about_to_write =
         transaction->phase == PHASE_TRANSFERRING ||
-        (transaction->phase == PHASE_COMMITTING &&
-         (transaction->commit.stage == STAGE_PROPOSING || transaction->commit.stage == STAGE_STORING));
+        (transaction->phase == PHASE_COMMITTING && transaction->commit.stage == STAGE_STORING);
     if ((is_about_to_write && key->state != KEY_HELD) || (key->state == KEY_ASKED && !is_locking) ||
         (key->state == KEY_SETTLING && is_locking)) {
         return "a transaction writes nothing before it holds all its keys";

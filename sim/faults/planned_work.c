@@ -96,6 +96,7 @@ const char *planned_work_run(struct nemesis *nemesis, uint64_t time_ns, bool awa
     struct world *world = nemesis->world;
     const struct instant end = instant_after_ns(world->now, time_ns);
     nemesis->cluster->replicas_min = 3;
+    nemesis->cluster->has_one_fault_at_most = true;
     nemesis->steward.is_resting = false;
     nemesis_start_steward(nemesis);
     world_schedule(world, &work.next, POLL_MS * NS_PER_MS);
@@ -103,5 +104,6 @@ const char *planned_work_run(struct nemesis *nemesis, uint64_t time_ns, bool awa
         world_run(world, instant_after_ms(world->now, POLL_MS));
     }
     world_cancel(world, &work.next);
+    nemesis->cluster->has_one_fault_at_most = false;
     return work.restarting != NULL && !world->failed ? "liveness: a node that stops does not finish its work" : NULL;
 }

@@ -3,7 +3,6 @@
 #include "links/clocks.h"
 #include "shared/shard_state.h"
 #include "sim/faults/machine_faults.h"
-#include "wire/claim_message.h"
 
 /* A node refuses to coordinate only when its clock is much further off. */
 enum { HARMLESS_SKEW_MS = 20000 };

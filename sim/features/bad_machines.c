@@ -261,12 +261,14 @@ static void break_and_repair_one(struct machines *machines, enum defect defect, 
     struct bystanders *bystanders = bystanders_start(run, victim->node, number);
     bystanders_set_think_ms(bystanders, BUSY_THINK_MS);
     pass_some_ms(run, 30, 80);
+    run->cluster.has_one_fault_at_most = true;
     break_machine(run, victim, defect);
     bystanders_set_think_ms(bystanders, CALM_THINK_MS);
     pass_some_ms(run, 1, rng_chance(&run->rng, HALF) ? OUTAGE_MS_MAX : OUTAGE_MS_MAX / 16);
     repair_all(machines);
     bystanders_limit_waits(bystanders, wait_ms_max(defect));
     bystanders_finish(bystanders);
+    run->cluster.has_one_fault_at_most = false;
     feature_run_fail(run, disk_loss_await_ready(&run->cluster));
     await_recovery(machines);
     pass_s(machines, SETTLING_S);
@@ -312,6 +314,7 @@ static void cut_and_heal_one_link(struct machines *machines) {
     struct bystanders *bystanders = bystanders_start(run, NULL, OUTAGES);
     bystanders_set_think_ms(bystanders, BUSY_THINK_MS);
     pass_some_ms(run, 30, 80);
+    run->cluster.has_one_fault_at_most = true;
     feature_run_describe(run, " %u-%u:cut", from->node->index, to->node->index);
     nemesis_cut_link(&run->nemesis, from->node, to->node);
     pass_some_ms(run, 10, 20);
@@ -324,6 +327,7 @@ static void cut_and_heal_one_link(struct machines *machines) {
     heal_link(machines, from, to);
     bystanders_limit_waits(bystanders, AFTER_FAILURE_MS);
     bystanders_finish(bystanders);
+    run->cluster.has_one_fault_at_most = false;
 }
 
 /* The probes rest meanwhile, which saves most of the run's time. */

@@ -4,6 +4,8 @@
  * The round's history must have a serial order (sim/serial/search.h). After healing, one client reads the keys of the
  * last rounds and empties their lists, and the longer histories must have an order too.
  *
+ * With --leaders, most runs check an eventual keyspace. A round then has an excuse if it had a sloppy request.
+ *
  * In some runs an operator switches the keyspace off and on in the middle of the rounds (switcher.h). */
 #include "base/heap.h"
 #include "sim/faults/ambush.h"
@@ -49,6 +51,7 @@ struct round {
     struct serial_source source;
     uint32_t client_count;
     uint32_t doubts;
+    bool was_sloppy;
     uint64_t period_ns;   /* all clients send at its multiples, so that their calls race */
     uint32_t final_reads; /* that were answered */
     uint32_t empty_lists;
@@ -139,6 +142,10 @@ static void trace_history(struct checker *checker, const struct serial_result *r
 static void check_round(struct checker *checker) {
     const struct serial_result result = serial_search(&checker->round->history, STATES_MAX);
     if (result.verdict == SERIAL_ORDER_FOUND) {
+        return;
+    }
+    if (checker->round->was_sloppy) {
+        checker->run->result->excuses.granted[EXCUSE_SLOPPY_QUORUM]++;
         return;
     }
     struct buffer text = {0};
@@ -459,7 +466,11 @@ static void audit_round(struct checker *checker, struct round *round) {
 static void configure(struct feature_run *run, void *state) {
     struct checker *checker = state;
     struct keyspace *keyspace = feature_run_add_keyspace(run, VIEW(SERIAL_PREFIX));
-    keyspace_make_linearizable(keyspace);
+    if (plan_checks_eventual_keys(run->options)) {
+        feature_run_describe(run, " eventual");
+    } else {
+        keyspace_make_linearizable(keyspace);
+    }
     if (run->options->has_regions) {
         memcpy(keyspace->regions.home, sim_region_name(0).data, sim_region_name(0).size);
     }
@@ -489,8 +500,26 @@ static void start(struct feature_run *run, void *state) {
     begin_round(checker);
 }
 
+/* A key's name has its round, perhaps as a hash tag. */
+static void note_sloppy(struct checker *checker, struct view key) {
+    uint32_t number = 0;
+    if (!view_starts_with(key, VIEW(SERIAL_PREFIX))) {
+        return;
+    }
+    for (size_t at = VIEW(SERIAL_PREFIX).size; at < key.size && key.data[at] != ':'; at++) {
+        number = key.data[at] >= '0' && key.data[at] <= '9' ? 10 * number + (uint32_t)(key.data[at] - '0') : number;
+    }
+    struct round *round = checker->rounds[(number - 1) % ROUNDS_KEPT];
+    if (round != NULL && round->source.round == number) {
+        round->was_sloppy = true;
+    }
+}
+
 static void watch(struct feature_run *run, void *state, struct node *node, const struct trace_record *record) {
     struct checker *checker = state;
+    if (record->kind == TRACE_SLOPPY) {
+        note_sloppy(checker, record->key);
+    }
     (void)run;
     ambush_watch(&checker->ambush, node, record);
     switcher_watch(&checker->switcher, node, record);

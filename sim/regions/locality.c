@@ -68,10 +68,7 @@ static void note_use(struct region_run *run, struct op_record *operation, struct
     if (operation != NULL) {
         operation->regions |= 1U << region;
     }
-    if (!regions_have(key->regions, region)) {
-        key->regions |= 1U << region;
-        isolation_look_again(run->isolation);
-    }
+    key->regions |= 1U << region;
 }
 
 /* The node's own region and, while that is being added or removed, the region that serves in its place. */

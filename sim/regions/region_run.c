@@ -42,7 +42,7 @@ static void limit_local_faults(struct region_run *run) {
 }
 
 struct region_run *region_run_new(const struct region_plan *plan, struct nemesis *nemesis, struct workload *workload,
-                                  struct element_account *elements, struct isolation *isolation) {
+                                  struct element_account *elements) {
     struct region_run *run = malloc(sizeof(*run));
     ENSURE(run != NULL);
     *run = (struct region_run){.plan = *plan,
@@ -52,7 +52,6 @@ struct region_run *region_run_new(const struct region_plan *plan, struct nemesis
                                .nemesis = nemesis,
                                .workload = workload,
                                .elements = elements,
-                               .isolation = isolation,
                                .tick.happen = tick};
     limit_local_faults(run);
     run->cluster->network.on_crossing = on_crossing;

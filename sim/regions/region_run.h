@@ -10,7 +10,7 @@
 struct region_run;
 
 struct region_run *region_run_new(const struct region_plan *plan, struct nemesis *nemesis, struct workload *workload,
-                                  struct element_account *elements, struct isolation *isolation);
+                                  struct element_account *elements);
 void region_run_free(struct region_run *run);
 
 /* Injects the faults of the plan for that long, while simulated time passes. */

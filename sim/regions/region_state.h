@@ -16,7 +16,6 @@ struct region_run {
     struct nemesis *nemesis;
     struct workload *workload;
     struct element_account *elements;
-    struct isolation *isolation;
     struct link_faults faults;
     struct region_changes changes;
     struct locality locality;

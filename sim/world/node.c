@@ -1,6 +1,5 @@
 #include "sim/world/cluster.h"
 
-#include "base/mutant.h"
 #include "core/health.h"
 #include "core/shard.h"
 #include "dynamodb/transport/session.h"
@@ -327,6 +326,10 @@ static void driver_trace(void *self, const struct trace_record *record) {
     if (record->kind == TRACE_MEMBERSHIP) {
         cluster_note_ring(cluster, shard->shard->ring);
     }
+    if (record->kind == TRACE_SLOPPY && cluster->has_one_fault_at_most && record->dot.n > 1 &&
+        ring_replica_count(shard->shard->ring) >= 3) {
+        ensure_failed("one failed node or link makes no request sloppy", __FILE__, __LINE__);
+    }
     disk_watch_report(shard);
     if (cluster->watch != NULL && !is_void) {
         cluster->watch(cluster->watcher, shard, &told);
@@ -619,7 +622,7 @@ static void shard_start(struct node *node, struct sim_shard *shard, const struct
         .protocol = node->protocol,
         .cluster_version = stored_cluster_version(node, birth),
         .run = node->run,
-        .clock_floor = MUTANT(CLOCK_BELOW_BOUND) ? (struct hybrid_time){0} : birth->clock_floor,
+        .clock_floor = birth->clock_floor,
         .lineage = birth->lineage,
         .is_rolled_back = birth->is_rolled_back,
         .witnessed = buffer_view(&birth->witnessed),

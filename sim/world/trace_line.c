@@ -10,12 +10,10 @@
 static const char *const kind_texts[] = {
     [TRACE_STAMPED] = "stamps",
     [TRACE_PROPOSED] = "proposes",
-    [TRACE_UNSTAMPED] = "withdraws",
     [TRACE_STORED] = "stores",
     [TRACE_REPAIRED] = "repairs",
     [TRACE_SYNCED] = "syncs",
     [TRACE_UNREAD] = "writes unread",
-    [TRACE_SECOND_ROUND] = "stamps again",
     [TRACE_LINK_UP] = "link up",
     [TRACE_LINK_DOWN] = "link down",
     [TRACE_LINK_RELAYED] = "link relayed",
@@ -63,9 +61,9 @@ static const char *const kind_texts[] = {
     [TRACE_EXPIRY_SET] = "sets an expiry",
     [TRACE_VOTED] = "votes",
     [TRACE_AGREED] = "has a majority",
-    [TRACE_CLAIM_OVERDUE] = "claims a partition without an answer",
-    [TRACE_PROPOSAL_IN_DOUBT] = "gives up a proposal",
     [TRACE_PREPARED] = "prepares",
+    [TRACE_SLOPPY] = "finds no majority for",
+    [TRACE_PREPARED_DELTA] = "prepares a delta",
 };
 
 /* What does not fit is left out. */

@@ -13,7 +13,6 @@
 #include "links/lane.h"
 #include "members/cluster_table.h"
 #include "members/entry_node.h"
-#include "queues/item_leases.h"
 #include "regions/shipping.h"
 #include "replica/replica.h"
 #include "shared/shard_state.h"
@@ -84,9 +83,7 @@ uint32_t core_notify_flags(const struct shard *shard) {
 
 void core_submit(struct shard *shard, const struct core_client *client, const struct operation *operation,
                  uint64_t token) {
-    struct origin origin = {.kind = ORIGIN_CLIENT, .client = client, .token = token};
-    item_leases_watch(shard, operation, &origin);
-    router_route(shard, operation, &origin);
+    router_route(shard, operation, &(struct origin){.kind = ORIGIN_CLIENT, .client = client, .token = token});
 }
 
 void core_ship(struct shard *shard, const struct core_client *client, const struct operation *operation,

@@ -3,7 +3,6 @@
 #include "coordinator/coordinator.h"
 #include "coordinator/node_reads.h"
 #include "core/steps.h"
-#include "failover/receipts.h"
 #include "members/flush.h"
 #include "members/keyspaces.h"
 #include "admin/operator.h"
@@ -13,9 +12,9 @@
 #include "queries/remote_copies.h"
 #include "shared/shard_state.h"
 #include "transactions/commit/atomic_batch.h"
-#include "transactions/commit/one_step_receiver.h"
 #include "transactions/commit/leader_answers.h"
 #include "transactions/commit/participant.h"
+#include "transactions/commit/redo.h"
 #include "transactions/transaction_queue.h"
 #include "transactions/transactions.h"
 
@@ -38,9 +37,8 @@ static operation_server *const servers[OPERATION_KIND_COUNT] = {
     [OPERATION_READ_NODES] = node_reads_answer,
     [OPERATION_TRANSFER_STEP] = node_reads_answer,
     [OPERATION_SETTLE] = atomic_batch_begin,
-    [OPERATION_REDO] = one_step_receive,
+    [OPERATION_REDO] = redo_serve,
     [OPERATION_COMMIT_STEP] = participant_take_step,
-    [OPERATION_INQUIRE] = receipts_answer_inquiry,
     [OPERATION_ASK_LEADER] = leader_answers_take,
     [OPERATION_FLUSH] = flush_begin,
     [OPERATION_KEYSPACES] = keyspaces_begin,

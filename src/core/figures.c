@@ -7,8 +7,6 @@
 #include "coordinator/coordinator.h"
 #include "eviction/eviction.h"
 #include "expiry/expiry_announcer.h"
-#include "failover/receipts.h"
-#include "routing/inquiry.h"
 #include "routing/router.h"
 #include "core/shard.h"
 #include "transactions/commit/prepared.h"
@@ -63,8 +61,6 @@ void core_list_metrics(const struct shard *shard, const struct figure_list *list
         keyspaces_figures,
         coordinator_figures,
         router_figures,
-        inquiries_figures,
-        receipts_figures,
         replica_figures,
         catch_ups_figures,
         hint_count_figures,

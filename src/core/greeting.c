@@ -1,6 +1,5 @@
 /* Greeting: how a link comes up (links/lane.h) once its ends have proved the secret (peer_proof.h), and everything that
  * they tell each other for all modules; what a knock is answered; and the way of each message from there on. */
-#include "handover/handover.h"
 #include "routing/read_batch.h"
 #include "core/peer_proof.h"
 #include "core/shard.h"
@@ -30,7 +29,7 @@
 #include "shared/incidents.h"
 #include "shared/shard_state.h"
 #include "tracking/tracking.h"
-#include "wire/attempt_message.h"
+#include "wire/receipt.h"
 #include "wire/moving_message.h"
 #include "wire/unheard_message.h"
 #include "wire/removal_message.h"
@@ -154,7 +153,6 @@ static void link_come_up(struct shard *shard, struct link *link) {
         recovery_link_up(shard, link);
         readiness_update(shard);
         entry_node_update(shard);
-        handovers_review(shard);
     }
     if (shard->is_leaving) {
         leaving_tell(shard, link);
@@ -604,7 +602,6 @@ static bool link_receive(struct shard *shard, struct link *link, const struct fr
     }
     if (frame->kind == MESSAGE_LEAVING) {
         leaving_receive(shard, link);
-        handovers_review(shard);
         return true;
     }
     struct source source = {.lane = link->lane, .generation = link->lane->generation};

@@ -31,18 +31,10 @@ static struct instant shipped_until(const struct shard *shard) {
     return (struct instant){until_ns == UNSHIPPED_SINCE_UNKNOWN ? 0 : until_ns};
 }
 
-/* Quorums above a majority are ignored, because they fail on every node alike. */
-static uint32_t replicas_to_serve(const struct shard *shard, const struct ring *ring) {
-    const struct keyspace *usual = &shard->options.keyspaces->keyspaces[0];
-    const uint32_t majority = ring_replica_count(ring) / 2 + 1;
-    const uint32_t quorum = usual->read_quorum > usual->write_quorum ? usual->read_quorum : usual->write_quorum;
-    return shard->has_leaders || quorum > majority ? majority : quorum;
-}
-
 /* If requests fail over to another region, the replicas of that region count. */
 static bool lacks_most_quorums(const struct shard *shard) {
     const struct ring *ring = region_choose_for_scan(shard);
-    const uint32_t needed = replicas_to_serve(shard, ring);
+    const uint32_t needed = ring_replica_count(ring) / 2 + 1;
     uint32_t lacking = 0;
     for (uint32_t i = 0; i < ring_partition_count(ring); i++) {
         const struct member_index *replicas = ring_preference(ring, (struct partition){(uint16_t)i});

@@ -3,15 +3,11 @@
 #include "consensus/election.h"
 #include "consensus/follower.h"
 #include "consensus/leader.h"
+#include "coordinator/moving_queues.h"
 #include "eviction/eviction.h"
 #include "expiry/expiry_announcer.h"
-#include "failover/attempts.h"
-#include "failover/receipts.h"
-#include "failover/witnessing.h"
-#include "handover/handover.h"
 #include "routing/read_batch.h"
 #include "routing/relay_deadlines.h"
-#include "routing/relay_leases.h"
 #include "routing/router.h"
 #include "core/steps.h"
 #include "links/member_space.h"
@@ -49,7 +45,6 @@
 #include "replica/replica_answers.h"
 #include "shared/shard_state.h"
 #include "tracking/tracking.h"
-#include "transactions/revocation.h"
 #include "wire/abandoned_message.h"
 #include "wire/catch_up_message.h"
 #include "wire/space_message.h"
@@ -147,12 +142,8 @@ static const struct message_route routes[UINT8_MAX + 1] = {
     [MESSAGE_SHOWN] = {.of_one = publish_on_note},
     [MESSAGE_BOUND] = {.of_several = witness_receive},
     [MESSAGE_STORES_BEFORE] = {.of_several = witness_receive},
-    [MESSAGE_CLAIM] = {.of_several = handovers_receive},
-    [MESSAGE_ITEM_LEASE] = {.of_several = handovers_receive},
-    [MESSAGE_REVOKE] = {.of_one = revocation_receive},
     [MESSAGE_RENEW_LEASE] = {.of_one = relay_on_lease_renewal},
-    [MESSAGE_LEASE_RETURNED] = {.of_one = relay_on_lease_returned},
-    [MESSAGE_LEASE_RENEWED] = {.of_one = coordinator_on_lease_renewed},
+    [MESSAGE_LEASE_RENEWED] = {.of_one = moving_queues_on_renewed},
     [MESSAGE_EVICTED] = {.of_one = eviction_on_notice},
     [MESSAGE_SHIPMENT] = {.of_several = shipping_receive},
     [MESSAGE_RECEIPT] = {.of_several = shipping_receive},
@@ -174,15 +165,11 @@ static const struct message_route routes[UINT8_MAX + 1] = {
     [MESSAGE_VOTE] = {.of_one = election_on_vote},
     [MESSAGE_APPEND] = {.of_one = follower_on_append},
     [MESSAGE_ACK] = {.of_one = leaders_on_ack},
-    [MESSAGE_PUT] = {.with_fields = receipts_on_put},
-    [MESSAGE_PROPOSAL] = {.of_one = receipts_on_proposal},
-    [MESSAGE_PROPOSAL_ANSWER] = {.of_one = witnessing_on_answer},
-    [MESSAGE_LIST_ATTEMPTS] = {.of_one = attempts_on_list_request},
-    [MESSAGE_OPEN_ATTEMPTS] = {.of_one = receipts_on_open_attempts},
+    [MESSAGE_PUT] = {.of_one = replica_on_put},
     [MESSAGE_GROUP] = {.of_one = replica_on_group},
     [MESSAGE_PUT_ANSWER] = {.of_one = take_put_answer},
     [MESSAGE_MISSED] = {.of_one = missed_writes_on_notice},
-    [MESSAGE_READ] = {.of_one = coordinator_on_read},
+    [MESSAGE_READ] = {.of_one = replica_on_read},
     [MESSAGE_READ_ANSWER] = {.of_one = coordinator_on_read_answer},
     [MESSAGE_COMPARE] = {.of_one = replica_compare},
     [MESSAGE_COMPARED] = {.of_one = read_batches_on_answer},

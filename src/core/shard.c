@@ -6,25 +6,19 @@
 #include "consensus/vote_copies.h"
 #include "coordinator/bundle.h"
 #include "coordinator/coordinator.h"
-#include "failover/attempts.h"
-#include "failover/receipts.h"
-#include "failover/witnessing.h"
-#include "handover/handover.h"
+#include "coordinator/attempts.h"
 #include "members/cluster_version.h"
 #include "members/keyspace_switch.h"
 #include "queues/woken_clients.h"
 #include "repair/copy_estimate.h"
 #include "repair/equalizing.h"
 #include "replica/change_times.h"
-#include "routing/delegation.h"
 #include "eviction/eviction.h"
 #include "expiry/expiry_announcer.h"
-#include "routing/inquiry.h"
 #include "coordinator/region_choice.h"
 #include "routing/read_batch.h"
 #include "routing/relay.h"
 #include "routing/resending.h"
-#include "routing/relay_leases.h"
 #include "routing/router.h"
 #include "coordinator/write_scope.h"
 #include "core/health.h"
@@ -58,11 +52,9 @@
 #include "transactions/commit/leader_answers.h"
 #include "transactions/commit/prepared.h"
 #include "transactions/commit/redo.h"
-#include "transactions/revocation.h"
 #include "queries/listing.h"
 #include "queries/publish.h"
 #include "queries/remote_copies.h"
-#include "queues/item_leases.h"
 #include "queues/waits.h"
 #include "repair/exchange.h"
 #include "repair/farewell.h"
@@ -105,8 +97,6 @@
 /* ---- what modules below ask for ---- */
 
 static void peer_lost(struct shard *shard, struct member_index member) {
-    receipts_peer_lost(shard, member);
-    handovers_peer_lost(shard, member);
     shipping_peer_lost(shard, member);
     hints_peer_lost(shard, member);
     watchers_on_peer_lost(shard, member);
@@ -136,7 +126,6 @@ static void partition_lost(struct shard *shard, struct partition partition) {
 }
 
 static void update_leaders(struct shard *shard) {
-    shard->has_leaders = keyspace_table_has_leaders(shard->options.keyspaces);
     equalizing_reset(shard);
     logs_adopt(shard);
     vote_copies_adopt(shard);
@@ -152,7 +141,6 @@ static void adopt(struct shard *shard, struct ring *ring) {
     struct ring *before = shard->ring;
     shard->ring = ring;
     region_rings_clear(shard);
-    handovers_follow_ring(shard);
     shard_trace_peer(shard, TRACE_MEMBERSHIP, shard->self, NULL);
     replica_adopt(shard, ring_version(before), shard->moves->is_filled);
     update_leaders(shard);
@@ -203,7 +191,6 @@ static void allocate_cluster_modules(struct shard *shard) {
     ALLOCATE(detection);
     ALLOCATE(progress);
     ALLOCATE(impairment);
-    ALLOCATE(handovers);
 }
 
 static void allocate_data_modules(struct shard *shard) {
@@ -216,7 +203,6 @@ static void allocate_data_modules(struct shard *shard) {
     ALLOCATE(horizons);
     ALLOCATE(absences);
     ALLOCATE(change_times);
-    shard->early_merges = ARENA_ZEROED(&shard->permanent, struct change_times, 1);
     ALLOCATE(cache_index);
     ALLOCATE(eviction);
     ALLOCATE(informed);
@@ -251,7 +237,6 @@ static void allocate_data_modules(struct shard *shard) {
     ALLOCATE(waits);
     ALLOCATE(held_replies);
     ALLOCATE(woken_clients);
-    ALLOCATE(item_leases);
     ALLOCATE(runners);
     ALLOCATE(atomic_batches);
     ALLOCATE(bundle);
@@ -277,32 +262,20 @@ static void absorbed(struct shard *shard, uint64_t request, enum answer_status s
     }
 }
 
-static void survey_writes(struct shard *shard) {
-    coordinator_survey(shard);
-    delegation_survey(shard);
-}
-
 static struct shard_calls calls_up(void) {
     return (struct shard_calls){.send_result = router_send_result,
                                 .still_working = router_send_still_working,
-                                .impairment_changed = handovers_review,
-                                .survey_writes = survey_writes,
-                                .admit = coordinator_admit,
-                                .revoke = revocation_begin,
-                                .is_proposing = coordinator_is_proposing,
+                                .log_writes_key = open_logs_write_key,
                                 .stamp_again = coordinator_retry_versions,
                                 .absorbed = absorbed,
-                                .count_own_copy = relay_count_own_copy,
                                 .partition_lost = partition_lost,
                                 .peer_lost = peer_lost,
-                                .returned = handovers_return,
                                 .serve = shard_dispatch,
                                 .compare_soon = exchange_compare_soon,
                                 .route = router_route,
                                 .route_again = router_route_again,
                                 .resend = resending_take_over,
                                 .merged = merging_on_answer,
-                                .finish_write = redo_finish_found,
                                 .pass_expiries = leader_answers_pass_expiries,
                                 .apply_script = single_key_apply,
                                 .scripts_ended = single_key_end_batch,
@@ -312,10 +285,7 @@ static struct shard_calls calls_up(void) {
                                 .storing = watchers_on_store,
                                 .reading = watchers_on_read,
                                 .generation_stored = staging_on_stored,
-                                .intercept_start = delegation_intercepts,
-                                .intercept_lagging = delegation_begin,
-                                .has_delegated_lock = delegation_may_hold_lock,
-                                .is_key_held = coordinator_holds_key,
+                                .is_key_held = coordinator_key_is_held,
                                 .log_may_be_ahead = open_log_may_be_ahead,
                                 .write_upkeep = coordinator_write_upkeep,
                                 .keyspaces_changed = keyspaces_changed,
@@ -326,18 +296,13 @@ static struct shard_calls calls_up(void) {
 
 static void requests_init(struct shard *shard) {
     attempts_init(shard);
-    receipts_init(shard);
-    witnessings_init(shard);
-    inquiries_init(shard);
     router_init(shard);
     coordinator_init(shard);
     read_batches_init(shard, router_route_key);
-    delegation_init(shard);
     write_scope_init(shard);
     remote_copies_init(shard);
     waits_init(shard);
     held_replies_init(shard->held_replies);
-    item_leases_init(shard);
     atomic_batches_init(shard);
     transactions_init(shard);
     transaction_queue_init(shard);
@@ -376,7 +341,6 @@ static void catch_up_init(struct shard *shard) {
     update_leaders(shard);
     shipping_adopt(shard);
     readiness_update(shard);
-    handovers_init(shard);
 }
 
 struct shard *shard_new(const struct shard_options *options, struct moment moment) {
@@ -454,11 +418,7 @@ void shard_free(struct shard *shard) {
     tracking_release(shard);
     lanes_release(shard);
     router_release(shard);
-    inquiries_release(shard);
-    witnessings_release(shard);
-    receipts_release(shard);
     attempts_release(shard);
-    delegation_release(shard);
     coordinator_release(shard);
     read_batches_release(shard);
     write_scope_release(shard);
@@ -466,7 +426,6 @@ void shard_free(struct shard *shard) {
     region_rings_clear(shard);
     waits_release(shard);
     held_replies_release(shard->held_replies);
-    item_leases_release(shard);
     transaction_queue_release(shard);
     atomic_batches_release(shard);
     bundle_release(shard);
@@ -519,7 +478,6 @@ void shard_free(struct shard *shard) {
 void shard_leave(struct shard *shard, struct moment moment) {
     shard_step_begin(shard, moment);
     leaving_begin(shard);
-    handovers_review(shard);
     logs_adopt(shard);
     entry_node_update(shard);
 }
@@ -532,7 +490,7 @@ bool shard_has_left(const struct shard *shard) {
     return shard->is_leaving && shard->load.requests == 0 && shard->parking->parked.size == 0 &&
            shard->progress->answers_owed == 0 && shard->held_replies->groups.size == 0 &&
            list_empty(&shard->transactions->all) && list_empty(&shard->transaction_queue->waiting) &&
-           !handovers_are_unfinished(shard) && leaving_is_heard(shard);
+           leaving_is_heard(shard);
 }
 
 void shard_memory_short(struct shard *shard, bool is_short) {

@@ -1,13 +1,11 @@
 /* The steps of a shard, apart from those of its links (core/shard.h). */
 #include "base/numbers.h"
+#include "consensus/open_logs.h"
 #include "coordinator/coordinator.h"
 #include "consensus/logs.h"
 #include "consensus/vote_copies.h"
-#include "failover/attempts.h"
-#include "failover/receipts.h"
-#include "handover/handover.h"
+#include "coordinator/attempts.h"
 #include "links/member_space.h"
-#include "routing/delegation.h"
 #include "eviction/eviction.h"
 #include "expiry/expiry_announcer.h"
 #include "routing/read_batch.h"
@@ -34,7 +32,6 @@
 #include "members/roster.h"
 #include "admin/stage.h"
 #include "members/witness.h"
-#include "queues/item_leases.h"
 #include "regions/shipping.h"
 #include "repair/copy_estimate.h"
 #include "repair/exchange.h"
@@ -87,7 +84,6 @@ static void tick_leaders(struct shard *shard) {
 }
 
 void shard_beat(struct shard *shard, struct alarm *alarm) {
-    handovers_tick(shard);
     cluster_version_tick(shard);
     roster_beat(shard);
     council_beat(shard);
@@ -114,7 +110,7 @@ void shard_beat(struct shard *shard, struct alarm *alarm) {
     tick_leaders(shard);
     exchange_beat(shard);
     if (shipping_is_on(shard)) {
-        shipping_tick(shard, coordinator_oldest_proposal(shard), advance_all_have_drained(shard));
+        shipping_tick(shard, open_logs_oldest_unshipped(shard), advance_all_have_drained(shard));
         shard_report_shipping(shard);
     }
     readiness_update(shard);
@@ -127,11 +123,8 @@ void shard_beat(struct shard *shard, struct alarm *alarm) {
     cache_scan_continue(shard);
     eviction_tick(shard);
     expiry_announcer_tick(shard);
-    delegation_tick(shard);
     attempts_tick(shard);
-    receipts_tick(shard);
     coordinator_tick(shard);
-    item_leases_tick(shard, router_route);
     flush_beat(shard);
     flush_sweep_beat(shard);
     tree_nodes_beat(shard);
@@ -274,7 +267,7 @@ void shard_storage_written(struct shard *shard, uint64_t token, enum storage_sta
     }
     struct waiting_write *own = replica_on_storage_written(shard, token, status);
     if (own != NULL) {
-        coordinator_on_stored(shard, own->request, own->round, status == STORAGE_FOUND);
+        coordinator_on_stored(shard, own->request, status == STORAGE_FOUND);
         waiting_write_free(shard, own);
     }
 }

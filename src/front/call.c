@@ -186,8 +186,7 @@ bool call_expiry_fits(const struct call *call, int64_t time, unsigned form, uint
 }
 
 void call_keep_duration(const struct call *call, unsigned form, struct operation *operation) {
-    if ((form & TIME_ABSOLUTE) == 0 && operation->expires_at_ms != 0 &&
-        key_is_linearizable(call->front, operation->key)) {
+    if ((form & TIME_ABSOLUTE) == 0 && operation->expires_at_ms != 0 && key_has_leader(call->front, operation->key)) {
         operation->ttl.duration_ms = operation->expires_at_ms - call->turn->wall.ms;
     }
 }

@@ -85,6 +85,7 @@ struct front_port {
     uint8_t (*least_write_quorum)(void *self);
     /* NULL: no key is linearizable, or the front runs the commands of a transaction. */
     const struct keyspace_table *(*keyspace_table)(void *self);
+    bool has_leaders; /* false for the commands of a transaction, which has locked its keys already */
     /* GRAMME.KEYSPACES: appends the whole reply. */
     void (*keyspaces)(void *self, bool names_defaults, int protocol, struct buffer *reply);
     /* MONITOR: a line for another thread of the node (front_shown()). An empty one says that this has no monitors. */

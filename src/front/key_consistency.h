@@ -22,4 +22,11 @@ static inline bool call_has_linearizable_key(const struct call *call) {
     return (call_key_mix(call) & KEYS_LINEARIZABLE) != 0;
 }
 
+/* These are false for the commands of a transaction too. */
+bool front_has_leaders(const struct front *front);
+bool key_has_leader(const struct front *front, struct view stored_key);
+bool call_needs_leader(const struct call *call);
+/* The R of an eventual key that has a leader. Otherwise 0. */
+uint8_t key_leader_read_quorum(const struct front *front, struct view stored_key);
+
 #endif

@@ -101,16 +101,14 @@ static struct dot take_dot(struct orset_write *write) {
 
 /* The delta has a piece for each range context. If there are too many for one step, the whole range counts as seen like
  * the best-known key. That also removes versions which this replica knows of only from later writes. */
-static void remove_range(struct orset_write *write, struct key_range range, struct dot_set also_seen) {
+static void remove_range(struct orset_write *write, struct key_range range) {
     struct orset *set = write->set;
     for (uint32_t i = 0; i < CELL_TREES; i++) {
         orset_unlink(set, cell_tree(i), range);
     }
-    if (tree_summarise(&set->trees[ORSET_SEEN], range).count > set->step_bytes / INTERVAL_WORK_BYTES) {
-        also_seen = dot_set_union(set->header.state.partial, also_seen, set->arena);
-    }
-    if (!dot_set_covers(set->header.state.context, also_seen)) {
-        (void)seen_add(set, range, also_seen);
+    if (tree_summarise(&set->trees[ORSET_SEEN], range).count > set->step_bytes / INTERVAL_WORK_BYTES &&
+        !dot_set_covers(set->header.state.context, set->header.state.partial)) {
+        (void)seen_add(set, range, set->header.state.partial);
     }
     orset_write_touch(write, range);
     write->has_removed = true;
@@ -127,7 +125,7 @@ static void remove_around_expired(struct orset_write *write, struct key_range ra
          tree_seek(&cursor, &set->trees[ORSET_ELEMENTS], range.first) && key_range_has(range, cursor.key); runs++) {
         const struct key_range first = range_of_key(cursor.key, set->arena);
         range.first = runs < RUNS_MAX ? expired_first_key(set, (struct key_range){first.end, range.end}) : range.end;
-        remove_range(write, (struct key_range){first.first, range.first}, (struct dot_set){0});
+        remove_range(write, (struct key_range){first.first, range.first});
     }
 }
 
@@ -138,7 +136,7 @@ struct dot orset_remove_names(struct orset_write *write, enum value_type kind, s
     if (expired_has_any(write->set)) {
         remove_around_expired(write, range);
     } else {
-        remove_range(write, range, (struct dot_set){0});
+        remove_range(write, range);
     }
     return take_dot(write);
 }
@@ -171,7 +169,7 @@ static struct view begin_adding(struct orset_write *write, enum value_type kind,
     for (int other = KIND_FIRST; other <= KIND_LAST; other++) {
         if ((other != (int)kind || replaces_hash) && header->counts[other - KIND_FIRST] > 0 &&
             !MUTANT(OTHER_KINDS_STAY)) {
-            remove_range(write, keys_of_kind((enum value_type)other), (struct dot_set){0});
+            remove_range(write, keys_of_kind((enum value_type)other));
         }
     }
     registers->added = write->time;
@@ -456,7 +454,7 @@ bool orset_take_over_resets(struct orset *set, const struct update *delta) {
                        &open_marks, set->step_bytes) != TREE_SEARCH_NONE;
 }
 
-struct dot orset_clear(struct orset_write *write, struct dot_set also_seen) {
+struct dot orset_clear(struct orset_write *write) {
     struct orset *set = write->set;
     struct orset_header *header = &set->header;
     if (header->jobs[ORSET_JOB_RESETS].size > 0) {
@@ -465,7 +463,7 @@ struct dot orset_clear(struct orset_write *write, struct dot_set also_seen) {
     }
     move_to_deleted(write);
     header->jobs[ORSET_JOB_RESETS] = ALL_KEYS.first;
-    remove_range(write, ALL_KEYS, also_seen);
+    remove_range(write, ALL_KEYS);
     write_ttl_after_deleting(write);
     struct dot dot = take_dot(write);
     write_resets(write);

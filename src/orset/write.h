@@ -58,14 +58,12 @@ struct dot orset_increment(struct orset_write *write, enum value_type kind, stru
 struct dot orset_remove(struct orset_write *write, enum value_type kind, struct view name);
 /* Removes the items or entries whose names are from `first` to `last`, both included. */
 struct dot orset_remove_names(struct orset_write *write, enum value_type kind, struct view first, struct view last);
-/* Removes everything that this replica has seen, and the writes in `also_seen`, for which it leaves no resets. That set
- * must be empty or unite the contexts and the partial dots of other replicas, so that it includes what those writes
- * replaced.
+/* Removes everything that this replica has seen.
  *
  * The deleted elements may need more resets than one step can write. The deletion takes effect at once all the same,
  * and the job writes the other resets later. Until then, a concurrent increment may show its writer's whole total. It
  * does so for good if the job is cut short by the next deletion or by a loss of data. */
-struct dot orset_clear(struct orset_write *write, struct dot_set also_seen);
+struct dot orset_clear(struct orset_write *write);
 /* A transaction clears a copy of the replica, and the job is lost with that copy. This starts the job at the replica
  * itself, which must be unchanged and must merge the delta next. If it returns false, discard the view: the delta
  * deletes only a part, or has all its resets. */

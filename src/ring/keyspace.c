@@ -128,7 +128,7 @@ static bool has_region_options(const struct keyspace_table *table) {
     return has_any;
 }
 
-bool keyspace_table_has_leaders(const struct keyspace_table *table) {
+bool keyspace_table_has_linearizable(const struct keyspace_table *table) {
     bool has_any = false;
     for (size_t i = 0; i < table->count; i++) {
         has_any = has_any || keyspace_is_linearizable(&table->keyspaces[i]) || table->keyspaces[i].is_switching;
@@ -146,7 +146,7 @@ static bool has_quorum_section(const struct keyspace_table *table) {
 
 /* Each optional section of the encoding needs those before it. */
 static bool has_consistency_section(const struct keyspace_table *table) {
-    return keyspace_table_has_leaders(table) || has_quorum_section(table);
+    return keyspace_table_has_linearizable(table) || has_quorum_section(table);
 }
 
 static bool has_region_section(const struct keyspace_table *table) {
@@ -483,7 +483,7 @@ struct digest keyspace_table_digest(const struct keyspace_table *table) {
     for (size_t i = 0; i < table->count && has_region_options(table); i++) {
         region_options_write(&text, &sorted[i]->regions);
     }
-    for (size_t i = 0; i < table->count && keyspace_table_has_leaders(table); i++) {
+    for (size_t i = 0; i < table->count && keyspace_table_has_linearizable(table); i++) {
         write_consistency(&text, sorted[i]);
     }
     struct digest digest = hash128(buffer_view(&text));

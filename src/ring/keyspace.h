@@ -103,7 +103,7 @@ void keyspace_table_init(struct keyspace_table *table);
 /* False when the table is full, the prefix is too long or there already. */
 bool keyspace_table_add(struct keyspace_table *table, const struct keyspace *keyspace);
 /* Whether a keyspace is linearizable or switching. */
-bool keyspace_table_has_leaders(const struct keyspace_table *table);
+bool keyspace_table_has_linearizable(const struct keyspace_table *table);
 struct view keyspace_prefix(const struct keyspace *keyspace);
 /* `key` is a stored key, which may name a database or a page; `name` is a key as a client writes it. */
 const struct keyspace *keyspace_of_key(const struct keyspace_table *table, struct view key);

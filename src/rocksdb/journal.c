@@ -379,12 +379,10 @@ int journal_append_end(struct journal *journal, bool syncs) {
         (void)!ftruncate(volume->file, (off_t)journal->frame_at);
         volume->generation.bytes = journal->frame_at;
     } else {
-        uint32_t keys = volume->generation.key_count;
         bool is_added =
             generation_add(&volume->generation, journal->frame_at + JOURNAL_FRAME_BYTES, volume->generation.bytes);
         ENSURE(is_added);
         atomic_fetch_add(&journal->memory_bytes, volume->generation.bytes - journal->frame_at);
-        atomic_fetch_add(&journal->keys, volume->generation.key_count - keys);
         atomic_fetch_add(&journal->appended_bytes, volume->generation.bytes - journal->frame_at);
         atomic_store(&volume->written, volume->generation.bytes);
         if (follows_synced && atomic_load(&volume->proof_end) == 0) {
@@ -594,7 +592,6 @@ int journal_retire(struct journal *journal, struct journal_volume *volume, struc
     }
     pthread_mutex_unlock(&journal->sync_mutex);
     atomic_fetch_sub(&journal->memory_bytes, volume->generation.bytes);
-    atomic_fetch_sub(&journal->keys, volume->generation.key_count);
     volume->buried_at = atomic_fetch_add(&journal->epoch, 1) + 1;
     pthread_mutex_unlock(&journal->mutex);
 

@@ -89,7 +89,6 @@ struct journal {
     uint32_t spares;
     struct journal_volume *unwanted; /* nobody looks at them, and their memory is to go back */
     _Atomic size_t memory_bytes;
-    _Atomic uint64_t keys;
     _Atomic uint64_t appended_bytes; /* since it was opened */
 };
 

@@ -83,6 +83,5 @@ void journal_add_volume(struct journal *journal, struct journal_volume *volume) 
     atomic_store(&volume->older, atomic_load(&journal->newest));
     atomic_store(&journal->newest, volume);
     atomic_fetch_add(&journal->memory_bytes, volume->generation.bytes);
-    atomic_fetch_add(&journal->keys, volume->generation.key_count);
     journal->last_number = volume->number;
 }

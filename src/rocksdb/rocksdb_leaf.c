@@ -752,7 +752,7 @@ uint64_t rocksdb_leaf_young_tables(const struct rocksdb_leaf *leaf) {
 static uint64_t objects_about(const struct rocksdb_leaf *leaf) {
     uint64_t count = 0;
     rocksdb_property_int_cf(leaf->database, leaf->families[LEAF_OBJECTS], "rocksdb.estimate-num-keys", &count);
-    return count + atomic_load(&leaf->journal.keys);
+    return count;
 }
 
 void rocksdb_leaf_statistics(struct rocksdb_leaf *leaf, struct rocksdb_leaf_statistics *ret_statistics) {

@@ -86,7 +86,7 @@ struct rocksdb_leaf_statistics {
     uint64_t memtable_bytes;
     uint64_t table_reader_bytes; /* filters and indexes */
     uint64_t file_bytes;         /* of tables; logs aside */
-    uint64_t objects_about;      /* records of objects: an estimate */
+    uint64_t objects_about;      /* records of objects in the tables: an estimate */
     bool is_stalled;             /* writes wait for compaction */
     bool is_full;                /* the disk has little or no room: values should not be written */
     bool has_failed;

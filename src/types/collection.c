@@ -6,7 +6,6 @@ enum { CHANGES_FIRST = 4, CHUNK_ITEMS_FIRST = 8, CHUNK_ITEMS_MAX = 512 };
 
 enum change_state {
     CHANGE_NONE, /* only while a function sets up the change */
-    CHANGE_HIDDEN,
     CHANGE_SET,
     CHANGE_INCREMENTED,
     CHANGE_TTL,
@@ -120,51 +119,18 @@ static enum element_order cheapest_order(const struct collection *collection) {
     return is_ordered_by_name(collection) ? ORDER_BY_NAME : ORDER_OF_STORAGE;
 }
 
-/* Takes ranks from one end of a non-empty span, up to the next hidden item. Returns them as ranks of the source, which
- * also counts hidden items. */
-static struct span take_run(const struct collection *collection, struct span *span, enum direction direction) {
-    const uint32_t *hidden = collection->hidden_ranks;
-    uint32_t rank = direction == FORWARDS ? span->from : span->to - 1;
-    uint32_t count = span_count(*span);
-    uint32_t passed = 0;
-    for (; passed < collection->hidden_count && hidden[passed] <= rank; passed++) {
-        rank++;
-    }
-    if (direction == FORWARDS) {
-        count = passed < collection->hidden_count && hidden[passed] - rank < count ? hidden[passed] - rank : count;
-        span->from += count;
-        return (struct span){rank, rank + count};
-    }
-    count = passed > 0 && rank - hidden[passed - 1] < count ? rank - hidden[passed - 1] : count;
-    span->to -= count;
-    return (struct span){rank + 1 - count, rank + 1};
-}
-
-/* Reads the stored elements of a span, without hidden items. Stops at the first element that the source misses. */
+/* Stops at the first element that the source misses. */
 static uint32_t read_span(const struct collection *collection, enum element_order order, struct span span,
                           enum direction direction, struct item *items) {
     struct element_source *source = collection->source;
-    uint32_t count = 0;
-    while (span_count(span) > 0) {
-        struct span run = take_run(collection, &span, direction);
-        ENSURE(run.to <= source->count);
-        uint32_t read = source->functions->read(source, order, run, direction, items + count);
-        count += read;
-        if (read < span_count(run)) {
-            break;
-        }
-    }
-    return count;
+    ENSURE(span_count(span) == 0 || span.to <= source->count);
+    return span_count(span) > 0 ? source->functions->read(source, order, span, direction, items) : 0;
 }
 
 uint32_t collection_rank(const struct collection *collection, enum element_order order, struct element_bound bound) {
     ensure_readable(collection, order);
     ENSURE(order != ORDER_OF_STORAGE);
-    uint32_t stored_rank = collection->source->functions->rank(collection->source, order, bound);
-    uint32_t rank = stored_rank;
-    for (uint32_t i = 0; i < collection->hidden_count && collection->hidden_ranks[i] < stored_rank && rank > 0; i++) {
-        rank--;
-    }
+    const uint32_t rank = collection->source->functions->rank(collection->source, order, bound);
     return rank < collection->count ? rank : collection->count;
 }
 
@@ -305,8 +271,7 @@ static struct item_list list_stored(const struct collection *collection, struct 
 
 struct item_list collection_list(const struct collection *collection) {
     ENSURE(collection->range_count == 0);
-    struct item_list stored =
-        list_stored(collection, (struct span){0, collection->source->count - collection->hidden_count});
+    struct item_list stored = list_stored(collection, (struct span){0, collection->source->count});
     if (!collection->is_changed) {
         return stored;
     }
@@ -386,28 +351,6 @@ static struct pending_change *change_of(struct collection *collection, struct vi
 /* A source that has missed data can contradict its count, so the count stops at 0. */
 static void reduce_count(struct collection *collection, uint32_t removed) {
     collection->count -= removed < collection->count ? removed : collection->count;
-}
-
-void collection_hide(struct collection *list, const struct view *names, size_t count) {
-    ensure_readable(list, ORDER_BY_NAME);
-    ENSURE(list->hidden_count == 0);
-    uint32_t *ranks = ARENA_ARRAY(list->arena, uint32_t, count);
-    list->hidden_ranks = ranks;
-    for (size_t i = 0; i < count && list->count > 0; i++) {
-        const struct item *item = collection_find(list, names[i]);
-        if (item == NULL) {
-            continue;
-        }
-        struct element_bound bound = {.side = BOUND_BEFORE_NAME, .name = item->name};
-        uint32_t rank = list->source->functions->rank(list->source, ORDER_BY_NAME, bound);
-        uint32_t place = list->hidden_count++;
-        for (; place > 0 && ranks[place - 1] > rank; place--) {
-            ranks[place] = ranks[place - 1];
-        }
-        ranks[place] = rank;
-        change_of(list, item->name, item)->state = CHANGE_HIDDEN;
-        list->count--;
-    }
 }
 
 /* Returns true if the element is new. */
@@ -497,20 +440,19 @@ void collection_clear(struct collection *collection) {
     collection->is_changed = true;
 }
 
-/* A hidden item must stay, so it splits a span into two ranges. */
 static void remove_as_ranges(struct collection *collection, const struct span *spans, size_t count) {
-    collection->ranges = ARENA_ARRAY(collection->arena, struct name_range, count * (1 + collection->hidden_count));
-    for (size_t i = 0; i < count; i++) {
-        for (struct span span = spans[i]; span_count(span) > 0;) {
-            struct span run = take_run(collection, &span, FORWARDS);
-            struct name_range *range = &collection->ranges[collection->range_count];
-            if (read_stored_name(collection->source, run.from, &range->first) &&
-                read_stored_name(collection->source, run.to - 1, &range->last)) {
-                collection->range_count++;
-            }
-            reduce_count(collection, span_count(run));
-            collection->is_changed = true;
+    collection->ranges = ARENA_ARRAY(collection->arena, struct name_range, count);
+    for (const struct span *span = spans; span < spans + count; span++) {
+        struct name_range *range = &collection->ranges[collection->range_count];
+        if (span_count(*span) == 0) {
+            continue;
         }
+        if (read_stored_name(collection->source, span->from, &range->first) &&
+            read_stored_name(collection->source, span->to - 1, &range->last)) {
+            collection->range_count++;
+        }
+        reduce_count(collection, span_count(*span));
+        collection->is_changed = true;
     }
 }
 
@@ -557,7 +499,7 @@ bool collection_changes(const struct collection *collection, struct element_writ
     for (uint32_t i = 0; i < pending; i++) {
         const struct pending_change *change = collection->changes[i];
         pace(collection->arena, PACE_COMPARISON);
-        if (change->stored_size > 0 && change->state != CHANGE_HIDDEN) {
+        if (change->stored_size > 0) {
             stored.items[stored.count++] = &change->item;
         }
     }

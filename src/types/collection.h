@@ -32,14 +32,10 @@ struct collection {
     struct pending_change **changes; /* `index.count` of them */
     struct name_range *ranges;       /* that were removed */
     uint32_t range_count;
-    uint32_t *hidden_ranks; /* in the source, ascending */
-    uint32_t hidden_count;
 };
 
 /* `now` seeds a hash table, so that a client cannot prepare names that collide. */
 struct collection *collection_open(struct element_source *source, struct wall_time now, struct arena *arena);
-/* Hides items of a list from the command, which then neither sees nor changes them. Call it at most once, first. */
-void collection_hide(struct collection *list, const struct view *names, size_t count);
 
 /* ---- lookups by name ---- */
 

@@ -215,7 +215,7 @@ static void write_in_key_order(struct orset_write *write, struct element_write *
 void orset_source_write(struct orset_write *write, struct hybrid_time time, struct element_write *changes) {
     orset_command_begin(write, time);
     if (changes->replaces_all) {
-        (void)orset_clear(write, (struct dot_set){0});
+        (void)orset_clear(write);
     }
     for (uint32_t i = 0; i < changes->range_count; i++) {
         (void)orset_remove_names(write, changes->kind, changes->ranges[i].first, changes->ranges[i].last);

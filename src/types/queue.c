@@ -1,13 +1,9 @@
-/* The internal commands from which the front builds BLPOP, LMPOP, ZMPOP, LMOVE and SMOVE. Each works on one key, and
+/* The internal commands from which the front builds BLPOP, LMPOP, ZMPOP and SMOVE. Each works on one key, and
  * clients cannot send them.
  *
  *      gramme.ready kind             1 if the key has an element of that kind, otherwise 0
  *      gramme.pop shown end count    the reply of LMPOP or ZMPOP, or without a count that of BLPOP or BZPOPMIN.
  *                                    `shown` is the client's name for the key. A null array if the key is empty
- *      gramme.offer end              leases the item at that end, and returns its position and value. A null array if
- *                                    the list is empty
- *      gramme.take digest position   removes a leased item and returns 1, or returns 0 if its value has changed
- *      gramme.leave position         ends the lease and keeps the item
  *      gramme.has member             1 if the set has the member, otherwise 0. A null array if there is no set */
 #include "types/commands.h"
 
@@ -106,50 +102,6 @@ static void type_pop(struct type_call *call) {
 
 /* ---- moving ---- */
 
-struct view queue_item_digest(struct view bytes, struct arena *arena) {
-    uint8_t *text = arena_take(arena, DECIMAL_BYTES_MOST);
-    return view_of(text, (size_t)(decimal_store(text, hash64(bytes, 0)) - text));
-}
-
-static void type_offer(struct type_call *call) {
-    struct queue_end end;
-    if (!read_end(call, 2, &end) || end.kind != VALUE_ITEM) {
-        type_syntax_error(call);
-        return;
-    }
-    const struct collection *queue = type_open(call, VALUE_ITEM);
-    if (queue == NULL) {
-        return;
-    }
-    if (queue->count == 0) {
-        write_nothing(call);
-        return;
-    }
-    struct item item = collection_at(queue, ORDER_BY_NAME, end.is_last ? queue->count - 1 : 0);
-    call->reserves = item.name;
-    resp_write_array(call->reply, 2);
-    resp_write_bulk(call->reply, item.name);
-    resp_write_bulk(call->reply, item.bytes);
-}
-
-static void type_take(struct type_call *call) {
-    if (call->count != 4) {
-        type_syntax_error(call);
-        return;
-    }
-    call->reserved_count = 0; /* the item to take is one of the leased items */
-    call->releases = call->arguments[call->count - 1];
-    struct collection *queue = type_open(call, VALUE_ITEM);
-    const struct item *item = queue == NULL ? NULL : collection_find(queue, call->arguments[call->count - 1]);
-    bool is_taken = item != NULL && view_equal(queue_item_digest(item->bytes, call->arena), call->arguments[2]);
-    if (is_taken) {
-        collection_remove(queue, item);
-    }
-    if (queue != NULL) {
-        resp_write_integer(call->reply, is_taken ? 1 : 0);
-    }
-}
-
 static void type_has(struct type_call *call) {
     const struct collection *set = type_open(call, VALUE_MEMBER);
     if (set != NULL && set->count == 0) {
@@ -159,17 +111,12 @@ static void type_has(struct type_call *call) {
     }
 }
 
-static void type_leave(struct type_call *call) {
-    call->releases = call->arguments[call->count - 1];
-    resp_write_integer(call->reply, 1);
-}
-
 /* ---- the table ---- */
 
 static const struct type_command rows[] = {
-    INTERNAL("gramme.has", type_has, TYPE_READS),      INTERNAL("gramme.leave", type_leave, TYPE_WRITES),
-    INTERNAL("gramme.offer", type_offer, TYPE_WRITES), INTERNAL("gramme.pop", type_pop, TYPE_WRITES),
-    INTERNAL("gramme.ready", type_ready, TYPE_READS),  INTERNAL("gramme.take", type_take, TYPE_WRITES),
+    INTERNAL("gramme.has", type_has, TYPE_READS),
+    INTERNAL("gramme.pop", type_pop, TYPE_WRITES),
+    INTERNAL("gramme.ready", type_ready, TYPE_READS),
 };
 
 const struct type_table queue_commands = TYPE_TABLE(rows);

@@ -150,7 +150,6 @@ static enum value_type sortable_kind(enum value_type held) {
 static void type_sort_ro(struct type_call *call) {
     struct sorting sorting;
     struct texts texts;
-    call->reserved_count = 0; /* SORT takes no item, so it also sees the leased ones */
     if (!read_sorting(call, false, &sorting) ||
         !sort(call, type_open(call, sortable_kind(type_key_kind(call))), &sorting, &texts)) {
         return;

@@ -100,9 +100,6 @@ static struct collection *open_key(struct type_call *call, struct key_contents k
 
 struct collection *type_open(struct type_call *call, enum value_type kind) {
     call->collection = open_key(call, key_of(call), kind);
-    if (call->collection != NULL && kind == VALUE_ITEM && call->reserved_count > 0) {
-        collection_hide(call->collection, call->reserved, call->reserved_count);
-    }
     return call->collection;
 }
 
@@ -247,8 +244,6 @@ bool type_run(struct type_call *call, const struct type_command *command, struct
     call->is_long = false;
     call->reason = REASON_NONE;
     call->events.count = 0;
-    call->reserves = (struct view){0};
-    call->releases = (struct view){0};
     const size_t reply_bytes_max = call->reply_bytes_max != 0 ? call->reply_bytes_max : LIMIT_OUTPUT_BYTES;
     struct resp_limit limit = resp_limit_begin(call->reply, limit_bytes(call, command, reply_bytes_max));
     struct element_source *stored = call->stored;
@@ -264,14 +259,13 @@ bool type_run(struct type_call *call, const struct type_command *command, struct
         buffer_truncate(call->reply, before);
         call->has_failed = true;
         call->reason = is_too_long ? REASON_LIMIT : REASON_DECODE_LIMIT;
-        call->reserves = call->releases = (struct view){0};
         resp_write_error(call->reply, is_too_long ? VIEW(LIMIT_ERROR_REPLY) : VIEW(LIMIT_ERROR_ELEMENTS));
     }
     ENSURE(buffer_size(call->reply) > before);
     call->events.count = call->has_failed ? 0 : call->events.count;
     bool writes = command->use != TYPE_READS && !call->has_failed && call->collection != NULL &&
                   collection_changes(call->collection, ret_write);
-    type_notify_if(call, writes && call->collection->count + call->collection->hidden_count == 0, KEY_EVENT_DEL);
+    type_notify_if(call, writes && call->collection->count == 0, KEY_EVENT_DEL);
     return writes;
 }
 

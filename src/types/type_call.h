@@ -51,13 +51,8 @@ struct type_call {
     /* A command that reads more elements of `stored`, or very large ones, stops with `is_long`; 0: no limit. */
     uint32_t short_reads_max;
     int protocol;
-    /* The positions of list items that are leased to other clients. The command does not see those items. */
-    const struct view *reserved;
-    size_t reserved_count;
 
     /* The command sets the rest. */
-    struct view reserves;          /* the position of an item to lease */
-    struct view releases;          /* the position of an item whose lease ends */
     struct collection *collection; /* the key's collection, once it is open */
     struct read_budget *reads;     /* of `stored`, while the command runs */
     struct key_events events;      /* for keyspace notifications; type_run() adds the `del` of an emptied key */
@@ -173,9 +168,6 @@ void type_write_score(struct type_call *call, double score);
 struct view type_name(enum value_type kind);
 /* Writes the reply of OBJECT ENCODING. It needs no arguments. */
 void type_encoding(struct type_call *call);
-
-/* The argument by which gramme.take (queue.c) recognises that LSET has changed a leased item. */
-struct view queue_item_digest(struct view bytes, struct arena *arena);
 
 /* Runs the command. Returns true, with the changes in `ret_write`, if it has something to write. */
 bool type_run(struct type_call *call, const struct type_command *command, struct element_write *ret_write);

@@ -1,7 +1,5 @@
 #include "version/clock.h"
 
-#include "base/mutant.h"
-
 enum { LEASE_MS_MIN = 200, AHEAD_MS_MAX = 3 * CLOCK_SKEW_LIMIT_MS };
 
 static struct hybrid_time next(struct hybrid_time time) {
@@ -9,7 +7,7 @@ static struct hybrid_time next(struct hybrid_time time) {
 }
 
 void clock_init(struct hybrid_clock *clock, struct hybrid_time floor) {
-    *clock = (struct hybrid_clock){.last = {MUTANT(CLOCK_BELOW_BOUND) ? 0 : floor.value}, .bound = floor};
+    *clock = (struct hybrid_clock){.last = floor, .bound = floor};
 }
 
 /* A clock that has been advanced far beyond the wall clock measures other timestamps from where it stands. */

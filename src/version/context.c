@@ -317,33 +317,6 @@ const struct reset *context_reset_of(const struct context *context, uint64_t act
     return is_there ? &context->resets[low] : NULL;
 }
 
-struct context context_until(const struct context *context, struct dot dot, struct arena *arena) {
-    struct context left = *context;
-    struct dot *vector = ARENA_ARRAY(arena, struct dot, context->vector_count);
-    struct dot *detached = ARENA_ARRAY(arena, struct dot, context->detached_count);
-    struct reset *resets = ARENA_ARRAY(arena, struct reset, context->reset_count);
-    left.detached_count = 0;
-    left.reset_count = 0;
-    for (uint32_t i = 0; i < context->vector_count; i++) {
-        bool is_later = context->vector[i].actor == dot.actor && context->vector[i].n > dot.n;
-        vector[i] = is_later ? dot : context->vector[i];
-    }
-    for (uint32_t i = 0; i < context->detached_count; i++) {
-        if (context->detached[i].actor != dot.actor || context->detached[i].n <= dot.n) {
-            detached[left.detached_count++] = context->detached[i];
-        }
-    }
-    for (uint32_t i = 0; i < context->reset_count; i++) {
-        if (context->resets[i].dot.actor != dot.actor || context->resets[i].dot.n <= dot.n) {
-            resets[left.reset_count++] = context->resets[i];
-        }
-    }
-    left.vector = vector;
-    left.detached = detached;
-    left.resets = resets;
-    return left;
-}
-
 struct context context_forget(const struct context *context, uint64_t actor, struct arena *arena) {
     struct dot *vector = ARENA_ARRAY(arena, struct dot, context->vector_count);
     struct reset *resets = ARENA_ARRAY(arena, struct reset, context->reset_count);

@@ -62,8 +62,6 @@ const struct reset *context_reset_of(const struct context *context, uint64_t act
 /* The context with these resets as well, sorted as its own are; their events are its own. */
 struct context context_reset(const struct context *context, const struct reset *resets, uint32_t count,
                              struct arena *arena);
-/* Without what the dot's actor did after it, and a reset at that. */
-struct context context_until(const struct context *context, struct dot dot, struct arena *arena);
 /* Without the actor's vector entry and reset. */
 struct context context_forget(const struct context *context, uint64_t actor, struct arena *arena);
 

@@ -73,8 +73,8 @@ struct element_write {
 };
 
 /* The object without the values that a write to its collection part replaces. A tombstone or an expired value stays
- * for ELEMENT_PATIENCE_MS unless the write replaces all, because its writer may still need it for a second round
- * (coordinator/second_round.h). */
+ * for ELEMENT_PATIENCE_MS unless the write replaces all, because a concurrent value that it beats may still be
+ * on its way. */
 struct object elements_replace_values(const struct object *object, bool replaces_all, struct wall_time now,
                                       struct arena *arena);
 

@@ -424,14 +424,6 @@ const struct value *object_find(const struct object *object, struct dot dot) {
     return is_there ? &object->values[place] : NULL;
 }
 
-uint32_t object_uncovered_count(const struct object *kept, const struct context *by) {
-    uint32_t count = 0;
-    for (uint32_t i = 0; i < kept->value_count; i++) {
-        count += context_contains(by, kept->values[i].dot) ? 0 : 1;
-    }
-    return count;
-}
-
 struct object object_expire(const struct object *object, struct expiry expiry, struct wall_time now,
                             struct arena *arena) {
     struct object changed = *object;

@@ -263,8 +263,6 @@ struct hybrid_time object_greatest_time(const struct object *object);
 const struct value *object_find(const struct object *object, struct dot dot); /* or NULL */
 /* The place of the first value whose dot is not below it. */
 uint32_t object_find_place(const struct object *object, struct dot dot);
-/* Values of `kept` that `by` neither holds nor covers: what a replica keeps beside a put. */
-uint32_t object_uncovered_count(const struct object *kept, const struct context *by);
 /* The object with the expiry register of every value that is live at `now` set to `expiry` where that has the greater
  * stamp (the later instant, should stamps be equal: the rule of merging). What has expired stays so. */
 struct object object_expire(const struct object *object, struct expiry expiry, struct wall_time now,

@@ -2,7 +2,7 @@
 
 #include "wire/log_format.h"
 
-enum { KIND_MASK = 0x3, ROOT_SHIFT = 2, ROOT_MASK = 0x3, IS_IN_SYNC = 1 << 4 };
+enum { KIND_MASK = 0x3, ROOT_SHIFT = 2, ROOT_MASK = 0x3, IS_IN_SYNC = 1 << 4, HAS_WRITTEN = 1 << 5 };
 
 void append_section_add(struct buffer *buffer, const struct append_section *section) {
     write_u16(buffer, section->partition.value);
@@ -36,7 +36,7 @@ bool append_section_read(struct reader *sections, struct append_section *ret_sec
         section.root = read_digest(sections);
     }
     section.payload = read_sized(sections);
-    reader_require(sections, section.flags < 2 * APPEND_HAS_ROOT && section.term > 0 &&
+    reader_require(sections, section.flags < 2 * APPEND_UNSYNCED && section.term > 0 &&
                                  section.term <= LOG_COUNTER_MAX && section.index <= LOG_COUNTER_MAX &&
                                  unretired <= section.commit);
     *ret_section = section;
@@ -44,9 +44,10 @@ bool append_section_read(struct reader *sections, struct append_section *ret_sec
 }
 
 void ack_section_add(struct buffer *buffer, const struct ack_section *section) {
+    const bool has_written = section->kind == ACK_FOLLOWS && section->written > section->durable;
     write_u16(buffer, section->partition.value);
     write_u8(buffer, (uint8_t)((unsigned)section->kind | (unsigned)section->root << ROOT_SHIFT |
-                               (section->is_in_sync ? IS_IN_SYNC : 0)));
+                               (section->is_in_sync ? IS_IN_SYNC : 0) | (has_written ? HAS_WRITTEN : 0)));
     write_varint(buffer, section->term);
     write_varint(buffer, section->probe);
     if (section->kind == ACK_FOLLOWS) {
@@ -54,6 +55,9 @@ void ack_section_add(struct buffer *buffer, const struct ack_section *section) {
         write_varint(buffer, section->merged);
     } else if (section->kind == ACK_OUTDATED) {
         write_varint(buffer, section->promise);
+    }
+    if (has_written) {
+        write_varint(buffer, section->written);
     }
 }
 
@@ -74,7 +78,11 @@ bool ack_section_read(struct reader *sections, struct ack_section *ret_section) 
     } else if (section.kind == ACK_OUTDATED) {
         section.promise = read_varint(sections);
     }
-    reader_require(sections, flags < 2 * IS_IN_SYNC && section.root <= ROOT_DIFFERS);
+    if ((flags & HAS_WRITTEN) != 0) {
+        section.written = read_varint(sections);
+        reader_require(sections, section.kind == ACK_FOLLOWS && section.written > section.durable);
+    }
+    reader_require(sections, flags < 2 * HAS_WRITTEN && section.root <= ROOT_DIFFERS);
     *ret_section = section;
     return !sections->failed;
 }

@@ -17,6 +17,7 @@ enum append_flag {
     APPEND_ANSWER = 1 << 2,   /* answer at once too, without waiting for the disk */
     APPEND_SYNC = 1 << 3,     /* make the merges durable now, and report them */
     APPEND_HAS_ROOT = 1 << 4, /* compare the partition's Merkle roots */
+    APPEND_UNSYNCED = 1 << 5, /* the changes count when they are written, so start no fsync for them */
 };
 
 struct append_section {
@@ -50,6 +51,7 @@ struct ack_section {
     uint64_t term;
     uint64_t probe;   /* of the latest section that it answers */
     uint64_t durable; /* FOLLOWS: the follower has stored the log up to this index */
+    uint64_t written; /* FOLLOWS: likewise without an fsync; or 0, if that is no further */
     uint64_t merged;  /* FOLLOWS: it has durably merged the entries up to this index, other than retired ones */
     uint64_t promise; /* OUTDATED: the counter of that term */
 };

@@ -2,13 +2,16 @@
 
 /* ---- steps ---- */
 
+enum { KEEPS_READ_LOCKS = 1 << 0, IS_UNSYNCED = 1 << 1, NAMES_READ_KEYS = 1 << 2 };
+
 void commit_step_write(struct buffer *buffer, const struct commit_step *step) {
     write_u8(buffer, (uint8_t)step->kind);
     attempt_id_write(buffer, step->id);
     write_varint(buffer, step->id.number - step->lowest_open);
     write_u64(buffer, step->latest.value);
     write_u32(buffer, step->patience_ms);
-    write_u8(buffer, step->keeps_read_locks ? 1 : 0);
+    write_u8(buffer, (step->keeps_read_locks ? KEEPS_READ_LOCKS : 0) | (step->is_unsynced ? IS_UNSYNCED : 0) |
+                         (step->names_read_keys ? NAMES_READ_KEYS : 0));
     write_sized(buffer, step->partitions);
     write_sized(buffer, step->receipts);
     write_bytes(buffer, step->parts);
@@ -42,14 +45,16 @@ bool commit_step_decode(struct view bytes, struct commit_step *ret_step) {
     step.lowest_open = step.id.number - distance;
     step.latest.value = read_u64(&reader);
     step.patience_ms = read_u32(&reader);
-    const uint8_t keeps_read_locks = read_u8(&reader);
-    step.keeps_read_locks = keeps_read_locks == 1;
+    const uint8_t flags = read_u8(&reader);
+    step.keeps_read_locks = (flags & KEEPS_READ_LOCKS) != 0;
+    step.names_read_keys = (flags & NAMES_READ_KEYS) != 0;
+    step.is_unsynced = (flags & IS_UNSYNCED) != 0;
     step.partitions = read_sized(&reader);
     step.receipts = read_sized(&reader);
     step.parts = read_bytes(&reader, reader_left(&reader));
     *ret_step = step;
     return !reader.failed && step.kind >= STEP_CONFIRM && step.kind <= STEP_ABORT && distance < step.id.number &&
-           keeps_read_locks <= 1 && step.partitions.size > 0 && step.partitions.size % sizeof(uint16_t) == 0 &&
+           flags < 2 * NAMES_READ_KEYS && step.partitions.size > 0 && step.partitions.size % sizeof(uint16_t) == 0 &&
            receipts_are_valid(step.receipts) && parts_are_valid(&step);
 }
 

@@ -169,7 +169,7 @@ static const struct {
                              "reaches no majority of in-sync replicas for $ partitions, so their linearizable keys and "
                              "tables fail: bring back the unreachable members"},
     [FINDING_MAJORITY_LOST] = {"majority-lost", SEVERITY_CRITICAL,
-                               "may have lost acknowledged writes of linearizable keys and tables, because a majority "
+                               "may have lost acknowledged writes, because a majority "
                                "of their replicas lost data or were declared dead: ids and locks can be granted again, "
                                "so raise your counters, then run 'gramme cluster acknowledge-loss'"},
     [FINDING_BACKUP_OVERDUE] = {"backup-overdue", SEVERITY_WARNING,

@@ -9,12 +9,9 @@ void held_message_encode(struct buffer *buffer, const struct held_message *messa
     write_u64(buffer, message->stamp.time.value);
     write_u64(buffer, message->stamp.mark);
     write_sized(buffer, message->object);
-    for (size_t i = 0; i < message->reserved_count; i++) {
-        write_sized(buffer, message->reserved[i]);
-    }
 }
 
-bool held_message_decode(struct view bytes, struct arena *arena, struct held_message *ret_message) {
+bool held_message_decode(struct view bytes, struct held_message *ret_message) {
     struct reader reader = reader_of(bytes);
     struct held_message message = {.hold = read_u64(&reader)};
     read_into(&reader, message.holder.bytes, sizeof(message.holder.bytes));
@@ -24,12 +21,6 @@ bool held_message_decode(struct view bytes, struct arena *arena, struct held_mes
     message.stamp.time.value = read_u64(&reader);
     message.stamp.mark = read_u64(&reader);
     message.object = read_sized(&reader);
-    size_t most = reader_left(&reader);
-    struct view *reserved = ARENA_ARRAY(arena, struct view, most);
-    while (reader_left(&reader) > 0 && !reader.failed) {
-        reserved[message.reserved_count++] = read_sized(&reader);
-    }
-    message.reserved = reserved;
     *ret_message = message;
     return reader_finished(&reader);
 }

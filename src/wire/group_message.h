@@ -12,15 +12,13 @@ struct held_message {
     uint64_t hold;
     struct node_id holder;
     uint8_t holder_shard;
-    struct stamp stamp;          /* of the first write on it; those behind it go on from there */
-    struct view object;          /* encoded; empty: absent */
-    const struct view *reserved; /* elements that are on their way elsewhere */
-    size_t reserved_count;
+    struct stamp stamp; /* of the first write on it; those behind it go on from there */
+    struct view object; /* encoded; empty: absent */
 };
 
 void held_message_encode(struct buffer *buffer, const struct held_message *message);
 /* Borrows from the bytes; arrays lie in the arena. */
-bool held_message_decode(struct view bytes, struct arena *arena, struct held_message *ret_message);
+bool held_message_decode(struct view bytes, struct held_message *ret_message);
 
 /* The value of SETTLE: one of these for each key. */
 struct settle_part {

@@ -1,13 +1,12 @@
-/* Renews the lease of a forwarded request (coordinator/write_leases.h). The coordinator sends RENEW_LEASE, and the
- * forwarding node agrees by returning the same body as LEASE_RENEWED. LEASE_RETURNED uses only `operation`
- * (coordinator/early_reply.h). */
+/* Renews the deadline of a forwarded request (coordinator/moving_queues.h). The coordinator sends RENEW_LEASE, and the
+ * forwarding node agrees by returning the same body as LEASE_RENEWED. */
 #ifndef GRAMME_WIRE_LEASE_MESSAGE_H
 #define GRAMME_WIRE_LEASE_MESSAGE_H
 
 #include "base/codec.h"
 #include "base/identity.h"
 
-enum lease_message_kind { MESSAGE_RENEW_LEASE = 15, MESSAGE_LEASE_RENEWED = 16, MESSAGE_LEASE_RETURNED = 19 };
+enum lease_message_kind { MESSAGE_RENEW_LEASE = 15, MESSAGE_LEASE_RENEWED = 16 };
 
 struct message_lease {
     uint64_t operation;   /* the id in the OPERATION message */

@@ -110,7 +110,7 @@ bool log_write_read(struct reader *writes, struct log_write *ret_write) {
     }
     ret_write->key = read_sized(writes);
     ret_write->delta = read_sized(writes);
-    reader_require(writes, ret_write->key.size <= LIMIT_KEY_BYTES && ret_write->delta.size > 0);
+    reader_require(writes, ret_write->key.size <= LIMIT_KEY_BYTES);
     return !writes->failed;
 }
 

@@ -5,7 +5,7 @@
 
 #include "base/codec.h"
 #include "version/clock.h"
-#include "wire/attempt_message.h"
+#include "wire/receipt.h"
 
 /* ---- terms ---- */
 
@@ -51,13 +51,13 @@ struct log_change {
     struct hybrid_time latest; /* WRITE, PREPARE: of its writes */
     struct wall_time time;     /* TIME */
     struct view partitions;    /* PREPARE: a u16 for the first partition, and in that partition one for each other */
-    struct view receipts;      /* WRITE, PREPARE (wire/attempt_message.h) */
+    struct view receipts;      /* WRITE, PREPARE (wire/receipt.h) */
     struct view writes;        /* WRITE, PREPARE */
 };
 
 struct log_write {
     struct view key;
-    struct view delta; /* an encoded object that any replica can merge */
+    struct view delta; /* an encoded object that any replica can merge; empty if a prepared entry only locks the key */
 };
 
 /* The writes come last, so the caller may add more of them. */

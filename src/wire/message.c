@@ -159,8 +159,7 @@ void message_encode_leaving(struct buffer *buffer) {
     frame_end(buffer, frame_begin(buffer, MESSAGE_LEAVING));
 }
 
-static const int put_known_flags =
-    PUT_NAME_KEPT | PUT_REPAIR | PUT_HINT | PUT_HANDOFF | PUT_CHANGE | PUT_PATIENT | PUT_TO_SENDER;
+static const int put_known_flags = PUT_REPAIR | PUT_HINT | PUT_HANDOFF | PUT_PATIENT;
 
 void message_add_put(struct buffer *buffer, const struct message_put *message) {
     write_varint(buffer, message->request);
@@ -170,12 +169,6 @@ void message_add_put(struct buffer *buffer, const struct message_put *message) {
     write_varint(buffer, message->fence);
     if ((message->flags & PUT_HINT) != 0) {
         write_bytes(buffer, view_of(message->hint_for.bytes, sizeof(message->hint_for.bytes)));
-    }
-    if ((message->flags & PUT_CHANGE) != 0) {
-        write_digest(buffer, message->before);
-    }
-    if ((message->flags & PUT_TO_SENDER) != 0) {
-        write_varint(buffer, message->operation);
     }
     write_sized(buffer, message->key);
     write_bytes(buffer, message->object);
@@ -198,10 +191,6 @@ bool message_decode_put(struct view body, struct message_put *ret_message) {
     if ((message.flags & PUT_HINT) != 0) {
         read_into(&reader, message.hint_for.bytes, sizeof(message.hint_for.bytes));
     }
-    if ((message.flags & PUT_CHANGE) != 0) {
-        message.before = read_digest(&reader);
-    }
-    message.operation = (message.flags & PUT_TO_SENDER) != 0 ? read_varint(&reader) : 0;
     message.key = read_sized(&reader);
     message.object = read_bytes(&reader, reader_left(&reader));
     if (reader.failed || (message.flags & ~put_known_flags) != 0 || message.fence > FENCE_NUMBER_MOST ||
@@ -216,8 +205,6 @@ void message_encode_put_answer(struct buffer *buffer, const struct message_put_a
     size_t frame = frame_begin(buffer, MESSAGE_PUT_ANSWER);
     write_varint(buffer, message->request);
     write_u8(buffer, (uint8_t)message->status);
-    write_u8(buffer, message->informed ? 1 : 0);
-    write_bytes(buffer, message->kept);
     frame_end(buffer, frame);
 }
 
@@ -226,12 +213,8 @@ bool message_decode_put_answer(struct view body, struct message_put_answer *ret_
     struct message_put_answer message = {0};
     message.request = read_varint(&reader);
     uint8_t status = read_u8(&reader);
-    uint8_t informed = read_u8(&reader);
-    message.informed = informed == 1;
-    message.kept = read_bytes(&reader, reader_left(&reader));
-    if (reader.failed || informed > 1 ||
-        (status != ANSWER_STORED && status != ANSWER_COUNTED && status != ANSWER_SAME && status != ANSWER_REFUSED &&
-         status != ANSWER_FAILED && status != ANSWER_OTHER && status != ANSWER_DEFERRED)) {
+    if (!reader_finished(&reader) || (status != ANSWER_STORED && status != ANSWER_REFUSED && status != ANSWER_FAILED &&
+                                      status != ANSWER_OTHER && status != ANSWER_DEFERRED)) {
         return false;
     }
     message.status = (enum answer_status)status;
@@ -278,7 +261,7 @@ void message_encode_read_answer(struct buffer *buffer, const struct message_read
     size_t frame = frame_begin(buffer, MESSAGE_READ_ANSWER);
     write_varint(buffer, message->request);
     write_u8(buffer, (uint8_t)message->status);
-    write_u8(buffer, (message->informed ? 1 : 0) | (message->is_delegated ? 2 : 0) | (message->is_held ? 4 : 0));
+    write_u8(buffer, message->informed ? 1 : 0);
     write_varint(buffer, message->fence);
     write_bytes(buffer, message->object);
     frame_end(buffer, frame);
@@ -293,35 +276,25 @@ bool message_decode_read_answer(struct view body, struct message_read_answer *re
     message.fence = read_varint(&reader);
     message.object = read_bytes(&reader, reader_left(&reader));
     if (reader.failed || message.fence > FENCE_NUMBER_MOST || status < ANSWER_OBJECT || status > ANSWER_OUTLINE ||
-        flags > 7) {
+        flags > 1) {
         return false;
     }
     message.status = (enum answer_status)status;
     message.informed = (flags & 1) != 0;
-    message.is_delegated = (flags & 2) != 0;
-    message.is_held = (flags & 4) != 0;
     *ret_message = message;
     return true;
 }
 
-enum operation_tag {
-    OPERATION_TAG_COPY = 1,
-    OPERATION_TAG_TIMED_OUT = 2,
-    OPERATION_TAG_ATTEMPT = 3,
-    OPERATION_TAG_FIRST_TRY = 4
-};
+enum operation_tag { OPERATION_TAG_ATTEMPT = 3, OPERATION_TAG_FIRST_TRY = 4 };
 
 enum { HOPPED = 1, HOPPED_FROM_CONFIRMER = 2 };
 
 #define REPEATED_BIT (UINT64_C(1) << 63)
 
-/* Three u64s for a logged attempt, and two more for the witnesses of any other. */
 static void write_attempt(struct buffer *buffer, const struct attempt *attempt) {
     const uint64_t fields[] = {htole64(attempt->id.process), htole64(attempt->id.number),
-                               htole64(attempt->lowest_open | (attempt->is_repeated ? REPEATED_BIT : 0)),
-                               htole64(attempt->witnesses[0]), htole64(attempt->witnesses[1])};
-    tagged_write(buffer, OPERATION_TAG_ATTEMPT,
-                 view_of(fields, sizeof(fields) - (attempt_is_logged(attempt) ? sizeof(attempt->witnesses) : 0)));
+                               htole64(attempt->lowest_open | (attempt->is_repeated ? REPEATED_BIT : 0))};
+    tagged_write(buffer, OPERATION_TAG_ATTEMPT, view_of(fields, sizeof(fields)));
 }
 
 static struct attempt read_attempt(struct view bytes) {
@@ -331,10 +304,8 @@ static struct attempt read_attempt(struct view bytes) {
     const uint64_t third = read_u64(&reader);
     attempt.lowest_open = third & ~REPEATED_BIT;
     attempt.is_repeated = third > REPEATED_BIT;
-    for (uint32_t i = 0; i < WITNESSES_MAX && !attempt_is_logged(&attempt); i++) {
-        attempt.witnesses[i] = read_u64(&reader);
-    }
-    reader_require(&reader, attempt.lowest_open <= attempt.id.number && attempt.id.number <= ATTEMPT_NUMBER_MAX);
+    reader_require(&reader, attempt.lowest_open > 0 && attempt.lowest_open <= attempt.id.number &&
+                                attempt.id.number <= ATTEMPT_NUMBER_MAX);
     return reader_finished(&reader) && attempt_exists(&attempt) ? attempt : (struct attempt){0};
 }
 
@@ -345,10 +316,9 @@ void message_encode_operation(struct buffer *buffer, const struct message_operat
     write_varint(buffer, message->placement_mark);
     write_u64(buffer, message->sent.ns);
     operation_encode(buffer, &message->operation);
-    const bool has_timed_out = (message->operation.flags & OPERATION_TIMED_OUT) != 0;
     const bool has_attempt = attempt_exists(&message->operation.attempt);
     const uint64_t first_try_ns = message->hopped ? 0 : message->operation.first_try.ns;
-    if (!message->has_copy && !has_timed_out && !has_attempt && first_try_ns == 0) {
+    if (!has_attempt && first_try_ns == 0) {
         frame_end(buffer, frame);
         return;
     }
@@ -356,26 +326,14 @@ void message_encode_operation(struct buffer *buffer, const struct message_operat
     if (has_attempt) {
         write_attempt(buffer, &message->operation.attempt);
     }
-    if (has_timed_out) {
-        tagged_write_number(buffer, OPERATION_TAG_TIMED_OUT, 1);
-    }
     if (first_try_ns != 0) {
         tagged_write_number(buffer, OPERATION_TAG_FIRST_TRY, first_try_ns);
-    }
-    if (message->has_copy) {
-        const uint64_t copy[] = {htole64(message->copy.low), htole64(message->copy.high)};
-        tagged_write(buffer, OPERATION_TAG_COPY, view_of(copy, sizeof(copy)));
     }
     frame_end_tagged(buffer, frame, fields);
 }
 
 void message_decode_operation_fields(struct view tagged, struct message_operation *message) {
-    struct reader copy = reader_of(tagged_value(tagged, OPERATION_TAG_COPY));
-    message->copy.low = read_u64(&copy);
-    message->copy.high = read_u64(&copy);
-    message->has_copy = reader_finished(&copy);
     message->operation.attempt = read_attempt(tagged_value(tagged, OPERATION_TAG_ATTEMPT));
-    message->operation.flags |= tagged_number(tagged, OPERATION_TAG_TIMED_OUT) != 0 ? OPERATION_TIMED_OUT : 0;
     const uint64_t first_try_ns = tagged_number(tagged, OPERATION_TAG_FIRST_TRY);
     message->operation.first_try.ns = !message->hopped && time_is_sane(first_try_ns) ? first_try_ns : 0;
 }

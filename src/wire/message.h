@@ -112,13 +112,10 @@ struct message_ping {
 };
 
 enum put_flag {
-    PUT_NAME_KEPT = 1 << 0, /* answer with what you keep beside this */
-    PUT_REPAIR = 1 << 1,    /* background repair. Its request id is 0, unless a sync waits for the answer */
-    PUT_HINT = 1 << 2,      /* to a fallback: keep it for the owner `hint_for`, who is out of reach */
-    PUT_HANDOFF = 1 << 3,   /* a hint on its way home: the answer lets a copy be deleted, so it means fsynced */
-    PUT_CHANGE = 1 << 4,    /* what a command changed of a collection: only for who holds what it was, `before` */
-    PUT_PATIENT = 1 << 5,   /* the answer may leave with others */
-    PUT_TO_SENDER = 1 << 7, /* the receiver has forwarded this SET (coordinator/early_reply.h) */
+    PUT_REPAIR = 1 << 1,  /* background repair. Its request id is 0, unless a sync waits for the answer */
+    PUT_HINT = 1 << 2,    /* to a fallback: keep it for the owner `hint_for`, who is out of reach */
+    PUT_HANDOFF = 1 << 3, /* a hint on its way home: the answer lets a copy be deleted, so it means fsynced */
+    PUT_PATIENT = 1 << 5, /* the answer may leave with others */
 };
 
 struct message_put {
@@ -128,8 +125,6 @@ struct message_put {
     uint8_t flags;
     uint64_t fence;          /* under which the object was taken from an owner's store */
     struct node_id hint_for; /* with PUT_HINT */
-    struct digest before;    /* with PUT_CHANGE */
-    uint64_t operation;      /* with PUT_TO_SENDER: the id in the OPERATION message */
     struct view key;
     struct view object; /* canonical encoding */
 };
@@ -137,23 +132,19 @@ struct message_put {
 enum answer_status {
     ANSWER_STORED = 0,  /* PUT: as durable as the keyspace asks */
     ANSWER_OBJECT = 1,  /* READ: `object` */
-    ANSWER_SAME = 2,    /* the digest asked about is the digest here. A PUT gets a second answer after the fsync */
+    ANSWER_SAME = 2,    /* READ: the digest asked about is the digest here */
     ANSWER_ABSENT = 3,  /* READ: `object` is empty, or the key's eviction horizon in eight bytes */
     ANSWER_REFUSED = 4, /* not an owner, a placement mark that is not ours, or from before a fence */
     ANSWER_FAILED = 5,  /* local failure: unreadable, the store stopped, or no room for another hint */
     ANSWER_OUTLINE = 6, /* READ: `object` without its values' bytes, which are many; ask again for the whole */
-    /* PUT of a change: what is here is not what was changed; send the whole object. PUT of a large collection's header:
-     * this replica is fetching what it lacks; ask again. */
+    /* PUT of a large collection's header: this replica is fetching what it lacks; ask again. */
     ANSWER_OTHER = 7,
-    ANSWER_COUNTED = 8,  /* PUT_TO_SENDER: stored, and the sender needs no RESULT after LEASE_RETURNED */
     ANSWER_DEFERRED = 9, /* PUT of a hint: see replica/hints/deferred_hints.h */
 };
 
 struct message_put_answer {
     uint64_t request;
     enum answer_status status;
-    bool informed;    /* it can tell what it keeps: see message_read_answer */
-    struct view kept; /* encoded context of a replica that keeps what the put does not cover; else empty */
 };
 
 struct message_read {
@@ -169,10 +160,8 @@ struct message_read {
 struct message_read_answer {
     uint64_t request;
     enum answer_status status;
-    bool informed;     /* its absence counts */
-    bool is_delegated; /* another replica may hold the key's lock for this one */
-    bool is_held;      /* this one has a lock or an item lease on the key */
-    uint64_t fence;    /* as of a put */
+    bool informed;  /* its absence counts */
+    uint64_t fence; /* as of a put */
     struct view object;
 };
 
@@ -183,8 +172,6 @@ struct message_operation {
     struct instant sent; /* the sender's monotonic time: an operation older than its deadline is not begun */
     struct operation operation;
     bool sender_confirms; /* routing/confirming.h */
-    bool has_copy;        /* a tagged field (coordinator/attached_copy.h) */
-    struct digest copy;
 };
 
 struct message_result {

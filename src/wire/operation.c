@@ -41,7 +41,6 @@ enum wire_kind {
     WIRE_PUBLISH = 16, /* only between shards */
     WIRE_COMMIT_STEP = 17,
     WIRE_ASK_LEADER = 18,
-    WIRE_INQUIRE = 19,
     WIRE_CALL = 24,
 };
 
@@ -69,8 +68,8 @@ enum wire_flag {
     WIRE_MAY_FALL_BACK = 1 << 24,
     WIRE_ALLOWS_OOM = 1 << 25,
     WIRE_OF_NODES = WIRE_ALLOWS_OOM, /* of a WIRE_INSPECT */
+    WIRE_WITHOUT_MAJORITY = 1 << 26,
     WIRE_UPKEEP = 1 << 27,
-    WIRE_DELEGATED = 1 << 28,
     WIRE_IN_STEPS = 1 << 29,
     WIRE_BY_RECIPE = 1 << 30,
 };
@@ -109,7 +108,6 @@ const struct operation_kind_row operation_kinds[OPERATION_KIND_COUNT] = {
     [OPERATION_SETTLE] = {TRAIT_HAS_EFFECT, PLACE_TARGET, WIRE_SETTLE, 0},
     [OPERATION_REDO] = {0, PLACE_TARGET, WIRE_REDO, 0},
     [OPERATION_COMMIT_STEP] = {TRAIT_HAS_EFFECT, PLACE_TARGET, WIRE_COMMIT_STEP, 0},
-    [OPERATION_INQUIRE] = {0, PLACE_TARGET, WIRE_INQUIRE, 0},
     [OPERATION_ASK_LEADER] = {0, PLACE_COORDINATOR, WIRE_ASK_LEADER, 0},
     [OPERATION_FLUSH] = {TRAIT_HAS_EFFECT, PLACE_FIRST_SHARD, WIRE_FLUSH, 0},
     [OPERATION_KEYSPACES] = {TRAIT_HAS_EFFECT, PLACE_FIRST_SHARD, WIRE_KEYSPACES, 0},
@@ -125,9 +123,9 @@ const struct operation_kind_row operation_kinds[OPERATION_KIND_COUNT] = {
 static const struct {
     uint32_t flag, wire_flag;
 } moved_flags[] = {
-    {OPERATION_GIVES_WAY, WIRE_GIVES_WAY},         {OPERATION_AT_FIRST, WIRE_AT_FIRST},
-    {OPERATION_FOR_MOVE, WIRE_FOR_MOVE},           {OPERATION_DELEGATED, WIRE_DELEGATED},
-    {OPERATION_MAY_SKIP_READ, WIRE_MAY_SKIP_READ}, {OPERATION_ALLOWS_OOM, WIRE_ALLOWS_OOM},
+    {OPERATION_GIVES_WAY, WIRE_GIVES_WAY},   {OPERATION_AT_FIRST, WIRE_AT_FIRST},
+    {OPERATION_FOR_MOVE, WIRE_FOR_MOVE},     {OPERATION_MAY_SKIP_READ, WIRE_MAY_SKIP_READ},
+    {OPERATION_ALLOWS_OOM, WIRE_ALLOWS_OOM}, {OPERATION_WITHOUT_MAJORITY, WIRE_WITHOUT_MAJORITY},
 };
 
 enum { MOVED_FLAG_COUNT = sizeof(moved_flags) / sizeof(moved_flags[0]) };
@@ -188,15 +186,14 @@ static struct wire_fields wire_fields_of(const struct operation *operation) {
     case OPERATION_MERGE:
         return (struct wire_fields){flags, 0, operation->merge.locked_at, at_ms};
     case OPERATION_INSPECT:
-        return (struct wire_fields){flags, operation->inspect.cell_bytes, operation->inspect.wants_leadership, at_ms};
+        return (struct wire_fields){flags, operation->inspect.cell_bytes,
+                                    operation->inspect.asks_majority ? 2U : operation->inspect.wants_leadership, at_ms};
     case OPERATION_SETTLE:
-        return (struct wire_fields){
-            flags, operation->settle.is_decided,
-            (operation->settle.is_written ? 2U : 0U) | (operation->settle.has_spare_record ? 4U : 0U), at_ms};
+        return (struct wire_fields){flags, operation->settle.is_decided, operation->settle.is_written ? 2U : 0U, at_ms};
     case OPERATION_REDO:
-        return (struct wire_fields){flags, operation->redo.verb, operation->redo.layout, at_ms};
+        return (struct wire_fields){flags, operation->redo.verb, 0, at_ms};
     case OPERATION_ASK_LEADER:
-        return (struct wire_fields){flags, operation->ask_leader.partition, operation->ask_leader.is_of_key, at_ms};
+        return (struct wire_fields){flags, operation->ask_leader.partition, operation->ask_leader.region_bit, at_ms};
     case OPERATION_UPKEEP:
         return (struct wire_fields){flags, 0, operation->upkeep.reclaims_until_ms, at_ms};
     case OPERATION_TABLE:
@@ -310,19 +307,18 @@ static void take_keyless_numbers(struct operation *operation, const struct wire_
     case OPERATION_INSPECT:
         operation->inspect.cell_bytes = fields->offset;
         operation->inspect.wants_leadership = fields->addend == 1;
+        operation->inspect.asks_majority = fields->addend == 2;
         break;
     case OPERATION_SETTLE:
         operation->settle.is_decided = fields->offset == 1;
         operation->settle.is_written = (fields->addend & 2) != 0;
-        operation->settle.has_spare_record = (fields->addend & 4) != 0;
         break;
     case OPERATION_REDO:
         operation->redo.verb = fields->offset;
-        operation->redo.layout = fields->addend;
         break;
     case OPERATION_ASK_LEADER:
         operation->ask_leader.partition = fields->offset;
-        operation->ask_leader.is_of_key = fields->addend != 0;
+        operation->ask_leader.region_bit = (uint8_t)fields->addend;
         break;
     case OPERATION_UPKEEP:
         operation->upkeep.reclaims_until_ms = fields->addend;
@@ -433,7 +429,7 @@ bool operation_decode(struct reader *reader, struct operation *ret_operation) {
     fields.flags = (uint32_t)flags;
     operation.kind = take_kind(kind, &fields.flags);
     if (reader->failed || operation.kind == OPERATION_NONE || flags > UINT32_MAX ||
-        (operation.kind == OPERATION_REDO && fields.offset > REDO_DECIDE) || !take_flags(&operation, fields.flags) ||
+        (operation.kind == OPERATION_REDO && fields.offset > REDO_DROP) || !take_flags(&operation, fields.flags) ||
         ((has & HAS_EVENT) != 0 && operation.event == KEY_EVENT_NONE) || deadline_ms > UINT32_MAX ||
         stamp_ms > UINT32_MAX) {
         return false;

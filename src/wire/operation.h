@@ -40,7 +40,6 @@ enum operation_kind {
     OPERATION_SETTLE,        /* `value` commits or releases locks (wire/group_message.h); `key` is one of their keys */
     OPERATION_REDO,          /* `value` is a piece of a redo record or its id (wire/redo_message.h) */
     OPERATION_COMMIT_STEP,   /* `value` prepares, commits or aborts (wire/commit_message.h); `key` as for a SETTLE */
-    OPERATION_INQUIRE,       /* `value` asks for the receipt of an attempt (wire/attempt_message.h) */
     /* Requests without a key. */
     OPERATION_ASK_LEADER, /* `value` is a question to a partition's leader (wire/commit_message.h) */
     OPERATION_FLUSH,      /* of all databases, or of those that have a bit in the two bytes of `value` */
@@ -67,16 +66,19 @@ enum operation_flag {
     OPERATION_AT_FIRST = 1 << 7,    /* a read that must go to the key's coordinator */
     /* A step of a blocked client that others may be waiting for (queues/held_replies.h, woken_clients.h). */
     OPERATION_FOR_MOVE = 1 << 8,
-    OPERATION_DELEGATED = 1 << 9, /* the key's coordinator has forwarded it (routing/delegation.h) */
     /* PROGRAM, LOCK: the transaction only adds or replaces values, so it goes on if fewer than R copies can be read. */
     OPERATION_MAY_SKIP_READ = 1 << 10,
     /* PROGRAM, LOCK: `maxmemory` does not stop the transaction's writes. For an internal key, see load_makes_room(). */
     OPERATION_ALLOWS_OOM = 1 << 11,
-    /* Only the partition's leader may serve it. This flag is never sent: each shard sets it from the key's keyspace. */
-    OPERATION_LINEARIZABLE = 1 << 12,
-    /* A plain SET whose try at another node has timed out. It does not wait for that node again, in a handover. */
-    OPERATION_TIMED_OUT = 1 << 13,
+    /* Its origin has found that the key's partition can have no leader (routing/sloppy.h). */
+    OPERATION_WITHOUT_MAJORITY = 1 << 12,
+    /* The following are never sent. Each shard sets them from the key's keyspace (coordinator/consistency.h). */
+    OPERATION_NEEDS_LEADER = 1 << 14,
+    OPERATION_SLOPPY = 1 << 15,       /* its write goes to any W nodes, and not into the log */
+    OPERATION_LINEARIZABLE = 1 << 16, /* it needs a leader, and is never sloppy */
 };
+
+enum { OPERATION_PATH_FLAGS = OPERATION_NEEDS_LEADER | OPERATION_SLOPPY | OPERATION_LINEARIZABLE };
 
 /* What an EXPIRE, or a PUT that deletes, requires of the key's expiry time. */
 enum ttl_condition {
@@ -104,8 +106,6 @@ enum publish_mode {
 enum redo_verb {
     REDO_STORE,
     REDO_DROP,
-    REDO_WRITE,  /* stores the record and merges its deltas; `context` has the locks of its entries */
-    REDO_DECIDE, /* W nodes have the record */
 };
 
 #define OPERATION_AT_END UINT32_MAX
@@ -125,7 +125,7 @@ struct transaction_options {
     struct transaction_group *group;
 };
 
-enum { SNAPSHOT_TRIES_MAX = 2, WITNESSES_MAX = 2 };
+enum { SNAPSHOT_TRIES_MAX = 2 };
 
 struct attempt_id {
     uint64_t process; /* the process_tag() of its origin */
@@ -138,27 +138,15 @@ static inline bool attempt_id_equal(struct attempt_id a, struct attempt_id b) {
     return a.process == b.process && a.number == b.number;
 }
 
-/* A write whose outcome its sender can find out later. A *logged* attempt is for a linearizable key, and may be sent
- * again (docs/internals/consensus.md). Any other is sent once, and has witnesses (docs/internals/failover.md). */
+/* A write that its sender may send again, because its leader keeps a receipt (routing/resending.h). */
 struct attempt {
     struct attempt_id id;
     uint64_t lowest_open; /* logged: no lower number of its origin needs a receipt in this partition. Otherwise 0 */
     bool is_repeated;     /* logged: another copy may have been applied, or may still be under way */
-    uint64_t witnesses[WITNESSES_MAX]; /* their process tags, or 0 */
 };
 
 static inline bool attempt_exists(const struct attempt *attempt) {
     return attempt->id.number != 0;
-}
-
-static inline bool attempt_is_logged(const struct attempt *attempt) {
-    return attempt->lowest_open != 0;
-}
-
-/* Whether one proposal can serve both. */
-static inline bool attempts_share_witnesses(const struct attempt *a, const struct attempt *b) {
-    return !attempt_exists(a) || !attempt_exists(b) ||
-           (a->witnesses[0] == b->witnesses[0] && a->witnesses[1] == b->witnesses[1]);
 }
 
 struct operation {
@@ -222,7 +210,7 @@ struct operation {
             bool may_wait;     /* for any other transaction, because it holds no lock */
         } lock;
         struct {
-            /* Of a PUT or an EXPIRE of a linearizable key: unless this is 0, the leader adds it to its own time, and
+            /* Of a PUT or an EXPIRE that a leader serves: unless this is 0, the leader adds it to its own time, and
              * ignores `expires_at_ms`. */
             uint64_t duration_ms;
         } ttl;
@@ -244,19 +232,18 @@ struct operation {
         struct {
             uint32_t cell_bytes;   /* of a collection part's first cells, which come in the result's context */
             bool wants_leadership; /* instead of the record (wire/leadership.h) */
+            bool asks_majority;    /* the result is DONE if the node finds none for the partition (routing/sloppy.h) */
         } inspect;
         struct {
-            bool is_decided;       /* the changes are in a redo record */
-            bool is_written;       /* it only unlocks, and W nodes have each delta of the record */
-            bool has_spare_record; /* its sender writes the deltas from a record if the answer is lost */
+            bool is_decided; /* the changes are in a redo record */
+            bool is_written; /* it only unlocks, and W nodes have each delta of the record */
         } settle;
         struct {
             uint32_t partition; /* another node may send any number */
-            bool is_of_key;     /* it goes to the region that coordinates `key`, and not to the sender's own */
+            uint8_t region_bit; /* of the region that it goes to; 0: the sender's own */
         } ask_leader;
         struct {
-            uint32_t verb;   /* of enum redo_verb */
-            uint64_t layout; /* REDO_WRITE: the redo_layout() that its sender expects at the target */
+            uint32_t verb; /* of enum redo_verb */
         } redo;
         struct {
             uint32_t id; /* wire/table_id.h; another node may send any number */
@@ -297,7 +284,7 @@ struct result {
     /* Of a read: its key has not changed for so long. 0: for longer than any request takes (replica/change_times.h). */
     uint32_t unchanged_us;
     uint32_t delay_us; /* of the most congested shard on its way, or 0 (base/work_window.h) */
-    /* Of a linearizable key: the time by which its leader has judged what has expired. Otherwise 0. For a LOCK, it is
+    /* From a leader: the time by which it has judged what has expired. Otherwise 0. For a LOCK, it is
      * the earliest time that the transaction may judge by. */
     uint64_t judged_at_ms;
     bool is_logged;            /* of a repeated attempt: every copy has this result */
@@ -381,12 +368,21 @@ static inline bool operation_is_linearizable(const struct operation *operation) 
     return (operation->flags & OPERATION_LINEARIZABLE) != 0;
 }
 
-/* Whether it is a write that depends on the key's present value. */
+static inline bool operation_needs_leader(const struct operation *operation) {
+    return (operation->flags & OPERATION_NEEDS_LEADER) != 0;
+}
+
+static inline bool operation_is_sloppy(const struct operation *operation) {
+    return (operation->flags & OPERATION_SLOPPY) != 0;
+}
+
+/* Whether it is a write that reads the key under its lock first. */
 static inline bool operation_reads_first(const struct operation *operation) {
     enum { READS = OPERATION_IF_ABSENT | OPERATION_IF_PRESENT | OPERATION_RETURN_OLD | OPERATION_KEEP_EXPIRY };
     return operation_is(operation, TRAIT_READS_FIRST) || (operation->flags & READS) != 0 ||
            (operation->kind == OPERATION_RESTORE && operation->restore.is_checked) ||
-           (operation_is_linearizable(operation) && operation_writes_key(operation));
+           (operation_needs_leader(operation) && operation_writes_key(operation)) ||
+           (operation_is_sloppy(operation) && (operation->flags & OPERATION_PLAIN) != 0);
 }
 
 /* A read with these quorums asks one replica that is in sync, and needs no leader even if its key is linearizable. */

@@ -23,9 +23,15 @@ enum reason {
     REASON_NO_RECEIPT = 18,     /* this coordinator cannot leave a receipt where the attempt's origin would look */
     REASON_LOAD = 19,           /* it has waited for other work, which makes progress, and should be sent again */
     REASON_LONG_QUEUE = 20,     /* a forwarded transaction needs more time for a lock, and returns to its sender */
-    REASON_HELD = 21,           /* of a read that was done: it has passed a lock, or has seen a leased item */
+    REASON_HELD = 21,           /* of a read that was done: it has passed a lock */
+    REASON_NO_MAJORITY = 22,    /* NOT_LEADER, and the node finds no majority for the partition */
+    REASON_NO_VOTE = 23,        /* NOT_LEADER, and the replica does not count towards a majority */
     REASON_COUNT,
 };
+
+static inline bool reason_is_not_leader(enum reason reason) {
+    return reason == REASON_NOT_LEADER || reason == REASON_NO_MAJORITY || reason == REASON_NO_VOTE;
+}
 
 /* Nothing was written, and the operation should be routed again. */
 static inline bool reason_is_of_attempt(enum reason reason) {

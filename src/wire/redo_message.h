@@ -58,11 +58,6 @@ struct redo_lock {
     uint32_t arrivals;   /* how many blocked clients to wake */
 };
 
-/* Names the assignment of keys to a node's shards. */
-static inline uint64_t redo_layout(uint64_t ring_version, uint32_t shard_count) {
-    return ring_version * LIMIT_SHARDS + shard_count - 1;
-}
-
 static inline uint64_t redo_id_hash(struct redo_id id) {
     return hash64(view_of(&id, sizeof(id)), 0);
 }

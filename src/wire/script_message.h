@@ -36,6 +36,10 @@ enum { PROGRAM_NUMBERS = 16 };
 
 #define NO_SCRIPT_ERROR "NOSCRIPT No matching script. Please use EVAL."
 
+/* The arguments of a blocking SCRIPT_COMMAND are the arrival times of its first keys, as u64s (operation_arrival_ms()).
+ * If one of these keys was written since, the command does not run, and this is its reply. */
+#define NEW_ITEMS_REPLY "+NEW\r\n"
+
 /* What the client's node wants in the script's report (wire/script_report.h). */
 enum script_reporting {
     SCRIPT_REPORTS_NOTHING,

@@ -3,7 +3,7 @@
 #include "wire/frame.h"
 
 enum { WANTS_ROOT = 1 << 7 };
-enum { KIND_MASK = 0x3, IS_IN_SYNC = 1 << 2, HAS_PROMISE = 1 << 3, HAS_ROOT = 1 << 4 };
+enum { KIND_MASK = 0x3, IS_IN_SYNC = 1 << 2, HAS_PROMISE = 1 << 3, HAS_ROOT = 1 << 4, MAY_LACK_UNSYNCED = 1 << 5 };
 
 void ballot_encode(struct buffer *buffer, const struct leader_ballot *ballot) {
     const size_t begun = frame_begin(buffer, MESSAGE_BALLOT);
@@ -38,7 +38,8 @@ bool ballot_decode(struct view body, struct leader_ballot *ret_ballot) {
 void vote_encode(struct buffer *buffer, const struct vote *vote) {
     const size_t begun = frame_begin(buffer, MESSAGE_VOTE);
     write_u8(buffer, (uint8_t)((uint8_t)vote->kind | (vote->is_in_sync ? IS_IN_SYNC : 0) |
-                               (vote->has_promise ? HAS_PROMISE : 0) | (vote->has_root ? HAS_ROOT : 0)));
+                               (vote->has_promise ? HAS_PROMISE : 0) | (vote->has_root ? HAS_ROOT : 0) |
+                               (vote->may_lack_unsynced ? MAY_LACK_UNSYNCED : 0)));
     write_u16(buffer, vote->partition.value);
     write_varint(buffer, vote->id);
     if (vote->has_promise) {
@@ -55,6 +56,7 @@ bool vote_decode(struct view body, struct vote *ret_vote) {
     const uint8_t first = read_u8(&reader);
     struct vote vote = {.kind = (enum vote_kind)(first & KIND_MASK),
                         .is_in_sync = (first & IS_IN_SYNC) != 0,
+                        .may_lack_unsynced = (first & MAY_LACK_UNSYNCED) != 0,
                         .has_promise = (first & HAS_PROMISE) != 0,
                         .has_root = (first & HAS_ROOT) != 0};
     vote.partition.value = read_u16(&reader);
@@ -67,7 +69,7 @@ bool vote_decode(struct view body, struct vote *ret_vote) {
     }
     struct log_image image;
     vote.log = read_bytes(&reader, reader_left(&reader));
-    if (reader.failed || first >= 2 * HAS_ROOT || (vote.log.size > 0 && !log_image_decode(vote.log, &image))) {
+    if (reader.failed || first >= 2 * MAY_LACK_UNSYNCED || (vote.log.size > 0 && !log_image_decode(vote.log, &image))) {
         return false;
     }
     *ret_vote = vote;

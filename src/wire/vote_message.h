@@ -36,6 +36,7 @@ struct vote {
     struct partition partition;
     uint64_t id; /* of the ballot */
     bool is_in_sync;
+    bool may_lack_unsynced; /* a crash may have lost changes that it had received */
     bool has_promise;
     bool has_root;
     struct term promise;

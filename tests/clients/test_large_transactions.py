@@ -101,7 +101,7 @@ def test_ten_thousand_writes_in_one_transaction():
             assert len(same(pair, node, [["MULTI"], *writes, ["EXEC"]])) == len(writes)
             assert pair.ask("HLEN", keys[0]) == pair.ask("XLEN", keys[1]) == len(writes) // 2
             if node == 0:  # one slot: one commit, and not one for each command
-                assert sum(int(each.info()["gramme_groups_written"]) for each in pair.gramme.nodes) == 1
+                assert sum(int(each.info()["gramme_linearizable_transactions"]) for each in pair.gramme.nodes) == 1
 
 
 def test_a_script_is_not_rerun_for_each_tree_node_of_another_coordinator():

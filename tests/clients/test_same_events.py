@@ -37,10 +37,13 @@ def normalized(command):
 
 
 def differences(commands, ours, theirs, are_misses):
-    """Whether a command that fails reports a miss depends on which check comes first."""
+    """Whether a command that fails reports a miss depends on which check comes first. The misses of different keys can
+    arrive in any order."""
     for command, (reply, our), (_, their) in zip(commands, ours, theirs):
         parts = reply if isinstance(reply, list) else [reply]
         has_failed = any(isinstance(part, harness.ReplyError) for part in parts)
+        if are_misses:
+            our, their = sorted(our), sorted(their)
         if our != their and not (are_misses and has_failed):
             yield f"{command[:12]} -> {str(reply)[:60]}\n    gramme {our}\n    redis  {their}"
 

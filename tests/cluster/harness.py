@@ -14,8 +14,11 @@ import atexit
 import collections
 import contextlib
 import ctypes
+import glob
 import os
+import pathlib
 import random
+import re
 import resource
 import shutil
 import signal
@@ -597,6 +600,14 @@ def many_files():
         yield files
     finally:
         resource.setrlimit(resource.RLIMIT_NOFILE, (soft, hard))
+
+
+def tables_of_keys(folder):
+    """The table files of a node's folder or backup that hold keys, with the largest last. The others have log
+    records and vote records, whose names contain those words."""
+    paths = glob.glob(os.path.join(glob.escape(folder), "db", "*.sst"))
+    return sorted((path for path in paths if not re.search(b"logs|vote", pathlib.Path(path).read_bytes())),
+                  key=os.path.getsize)
 
 
 def wait_until(condition, what):

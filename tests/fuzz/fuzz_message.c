@@ -6,7 +6,6 @@
 #include "base/rate_limiter.h"
 #include "ring/keyspace.h"
 #include "wire/abandoned_message.h"
-#include "wire/claim_message.h"
 #include "wire/commit_poll.h"
 #include "wire/catch_up_message.h"
 #include "wire/compare_message.h"
@@ -42,18 +41,6 @@
 #include "wire/table_message.h"
 #include "wire/tracking_message.h"
 #include "wire/tunnel_message.h"
-
-static void check_handover(uint8_t kind, struct view body) {
-    struct claim_report report;
-    if (kind == MESSAGE_CLAIM && message_decode_claim(body, &report)) {
-        ENSURE(report.state <= CLAIM_SERVING);
-        (void)busy_keys_have(report.busy_keys, body);
-    } else if (kind == MESSAGE_REVOKE) {
-        (void)message_decode_revoke(body, &(struct message_revoke){0});
-    } else if (kind == MESSAGE_ITEM_LEASE) {
-        (void)message_decode_item_lease(body, &(struct message_item_lease){0});
-    }
-}
 
 static void check_tunnel(struct view body) {
     struct message_tunnel message;
@@ -297,7 +284,7 @@ static void check_held(struct view bytes) {
     struct held_message held;
     struct buffer again = {0};
     struct arena arena = {0};
-    if (held_message_decode(bytes, &arena, &held)) {
+    if (held_message_decode(bytes, &held)) {
         held_message_encode(&again, &held);
         ENSURE(view_equal(buffer_view(&again), bytes));
     }
@@ -646,9 +633,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         check_catch_up(kind, body);
     } else if (kind == MESSAGE_COMPARE || kind == MESSAGE_COMPARED) {
         check_compare(kind, body);
-    } else if (kind == MESSAGE_CLAIM || kind == MESSAGE_REVOKE || kind == MESSAGE_ITEM_LEASE) {
-        check_handover(kind, body);
-    } else if (kind == MESSAGE_RENEW_LEASE || kind == MESSAGE_LEASE_RENEWED || kind == MESSAGE_LEASE_RETURNED) {
+    } else if (kind == MESSAGE_RENEW_LEASE || kind == MESSAGE_LEASE_RENEWED) {
         (void)message_decode_lease(body, &(struct message_lease){0});
     } else if (kind == MESSAGE_EVICTED || kind == MESSAGE_USED) {
         check_eviction(kind, body);

@@ -31,7 +31,6 @@ struct replica {
     struct object object;
     struct dot last;
     struct wall_time now;
-    struct view reserved; /* an item that is being moved; empty: none */
 };
 
 struct fuzzed_program {
@@ -115,13 +114,17 @@ static const struct {
     const char *name;
     int arity;
 } untyped[] = {
-    {"gramme.has", 3},     {"gramme.hset", 4},
-    {"gramme.leave", 3},   {"gramme.news", 5},
-    {"gramme.offer", 3},   {"gramme.pop", -4},
-    {"gramme.ready", 3},   {"gramme.take", 4},
-    {"sort", -3},          {"gramme.encoding", 2},
-    {"gramme.dump", 2},    {"gramme.usage", 2},
-    {"gramme.radius", -7}, {"gramme.radiusbymember", -6},
+    {"gramme.has", 3},
+    {"gramme.hset", 4},
+    {"gramme.news", 5},
+    {"gramme.pop", -4},
+    {"gramme.ready", 3},
+    {"sort", -3},
+    {"gramme.encoding", 2},
+    {"gramme.dump", 2},
+    {"gramme.usage", 2},
+    {"gramme.radius", -7},
+    {"gramme.radiusbymember", -6},
 };
 
 /* As clients see it; NULL for one that they can't type. */
@@ -235,9 +238,6 @@ static void check_object(struct fuzzed_program *program, const struct object *ob
 static void check_written(struct fuzzed_program *program, const struct replica *replica, const struct type_call *call) {
     const struct collection *made = call->collection;
     struct collection *found = collection_of(&replica->object, made->kind, replica->now, &program->arena);
-    if (made->kind == VALUE_ITEM && !made->replaces_all) {
-        collection_hide(found, call->reserved, call->reserved_count);
-    }
     struct item_list list = collection_list(made);
     ENSURE(found->count == made->count && list.count == made->count);
     for (uint32_t i = 0; i < list.count; i++) {
@@ -300,19 +300,7 @@ static struct type_call begin_call(struct fuzzed_program *program, const struct 
         .arena = &program->arena,
         .reply = &program->bytes,
         .protocol = statement->protocol,
-        .reserved = &replica->reserved,
-        .reserved_count = (statement->command->use != TYPE_READS) && replica->reserved.size > 0 ? 1 : 0,
     };
-}
-
-/* One at a time is enough here. */
-static void keep_reserved(struct replica *replica, const struct type_call *call) {
-    if (view_equal(call->releases, replica->reserved)) {
-        replica->reserved = (struct view){0};
-    }
-    if (call->reserves.size > 0) {
-        replica->reserved = call->reserves;
-    }
 }
 
 /* A command on one key. */
@@ -330,7 +318,6 @@ static const struct resp_reply *run(struct fuzzed_program *program, struct repli
         write_elements(program, replica, &write);
         check_written(program, replica, &call);
     }
-    keep_reserved(replica, &call);
     return reply;
 }
 

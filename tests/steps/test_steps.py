@@ -33,8 +33,8 @@ def measure(workload, round_trip_ms, fsync_ms, clients=1):
     lines = ["nodes A B C with partitions=256 anti-entropy-ms=600000 cache-bytes=50000000", "replicas {t} P Q R"]
     lines += [f"A: {table} -> [200 *]" for table in TABLES if "DYNAMODB" in workload.requests]
     preparation = [f"load 1 1 P: {request}" for request in workload.preparation]
-    # The first load has the leaders elected, and teaches the nodes each other's latency.
-    lines += [f"latency {round_trip_ms}ms {fsync_ms}ms", *preparation,
+    # The first load has all leaders elected. The second teaches the nodes each other's latency.
+    lines += ["load 20 100 *: GET absent@", f"latency {round_trip_ms}ms {fsync_ms}ms", *preparation,
               f"load 1 {150 if workload.rounds > 4 else 0} {nodes}: {workload.requests}", *preparation, "wait 50ms",
               f"load {clients} {rounds} {nodes}: {workload.requests}", "print $(elapsed-us) $(messages)"]
     with tempfile.NamedTemporaryFile("w", suffix=".scenario") as scenario:

@@ -54,9 +54,7 @@ DEPENDS = {
     "repair": ["regions", "consensus"],
     "admin": ["members", "http"],
     "apply": ["types"],
-    "handover": ["consensus", "queues"],
-    "failover": ["handover"],
-    "coordinator": ["apply", "regions", "failover"],
+    "coordinator": ["apply", "regions", "consensus", "queues"],
     "routing": ["coordinator"],
     "queries": ["routing"],
     "transactions": ["queries"],
@@ -79,11 +77,12 @@ DEPENDS = {
 API = "core/api.h"  # a layer of its own, whose functions the core defines
 # The folders of src/core.
 ROOMS = ["shared", "links", "replica", "members", "admin", "repair", "queues", "regions", "apply", "coordinator",
-         "consensus", "handover", "failover", "routing", "queries", "transactions", "eviction", "expiry", "tracking",
+         "consensus", "routing", "queries", "transactions", "eviction", "expiry", "tracking",
          "upgrade"]
 # The coordinator's other headers expose its requests. Only the folders that extend the write path may include them.
 COORDINATOR_PUBLIC = {f"coordinator/{name}.h" for name in ("coordinator", "bundle", "node_reads",
-                                                           "region_choice", "write_scope", "large_reads")}
+                                                           "region_choice", "write_scope", "large_reads",
+                                                           "attempts", "moving_queues")}
 COORDINATOR_FRIENDS = {"coordinator", "routing", "transactions", "eviction", "expiry"}
 COORDINATOR_CHECKER = "sim/checkers/invariants.c"  # only reads them
 CIRCLE_MOST = 6  # modules of one room that know each other, directly or by way of others

@@ -12,6 +12,8 @@ add_library(gramme_core_harness STATIC ${helpers})
 target_include_directories(gramme_core_harness PUBLIC ${folder})
 target_include_directories(gramme_core_harness PRIVATE ${CMAKE_SOURCE_DIR})
 target_link_libraries(gramme_core_harness PUBLIC gramme_node PkgConfig::cmocka)
+# For rig_new_sloppy().
+target_link_options(gramme_core_harness INTERFACE LINKER:--wrap=consistency_classify)
 if(GRAMME_SANITIZE) # see cmake/hot_files.cmake
     set_source_files_properties(core_harness.c core_peers.c PROPERTIES COMPILE_OPTIONS -O1)
 endif()

@@ -45,15 +45,22 @@ void disk_release(struct disk *disk) {
     buffer_release(&disk->data_loss);
 }
 
-struct disk_record *disk_record(struct disk *disk, struct view key) {
+static struct disk_record *find_record(struct disk *disk, struct view key) {
     for (size_t i = 0; i < disk->record_count; i++) {
         if (view_equal(buffer_view(&disk->records[i].key), key)) {
             return &disk->records[i];
         }
     }
-    ENSURE(disk->record_count < DISK_RECORDS);
-    struct disk_record *record = &disk->records[disk->record_count++];
-    buffer_append_view(&record->key, key);
+    return NULL;
+}
+
+struct disk_record *disk_record(struct disk *disk, struct view key) {
+    struct disk_record *record = find_record(disk, key);
+    if (record == NULL) {
+        ENSURE(disk->record_count < DISK_RECORDS);
+        record = &disk->records[disk->record_count++];
+        buffer_append_view(&record->key, key);
+    }
     return record;
 }
 
@@ -69,6 +76,9 @@ static void tell(struct disk *disk, const char *what, struct view key, struct vi
 static enum storage_status disk_read(void *self, enum storage_family family, struct partition partition,
                                      struct view key, struct view *ret_record) {
     struct disk *disk = self;
+    if (storage_holds_votes(partition) && find_record(disk, key) == NULL) {
+        return STORAGE_ABSENT;
+    }
     struct disk_record *record = disk_record(disk, key);
     record->partition = partition;
     record->family = family;
@@ -124,10 +134,28 @@ static enum storage_status store_node(struct disk *disk, struct partition partit
     return STORAGE_PENDING;
 }
 
+/* Only a write that somebody waits for takes a place among the pending ones. */
+static enum storage_status store_log(struct disk *disk, struct partition partition, struct view key, struct view record,
+                                     uint64_t token) {
+    if (disk->has_stopped || (disk->is_behind && record.size > 0)) {
+        return STORAGE_ERROR;
+    }
+    struct disk_record *place = disk_record(disk, key);
+    place->partition = partition;
+    place->family = STORAGE_HINTS;
+    disk_record_set(place, record);
+    loans_end_of(disk, place);
+    tell(disk, record.size > 0 ? "write" : "remove", key, record);
+    return disk->holds_log && !disk->writes_at_once && token != 0 ? disk_promise(disk, token, false) : STORAGE_FOUND;
+}
+
 static enum storage_status disk_write(void *self, enum storage_family family, struct partition partition,
                                       struct view key, struct view record, enum durability durability, uint64_t token) {
     struct disk *disk = self;
     (void)durability;
+    if (storage_holds_votes(partition)) {
+        return store_log(disk, partition, key, record, token);
+    }
     if (storage_holds_nodes(partition) && !disk->has_stopped) {
         return store_node(disk, partition, key, record);
     }
@@ -155,6 +183,9 @@ static enum storage_status disk_remove(void *self, enum storage_family family, s
     (void)durability;
     if (disk->has_stopped) {
         return STORAGE_ERROR;
+    }
+    if (storage_holds_votes(partition)) {
+        return store_log(disk, partition, key, (struct view){0}, token);
     }
     if (storage_holds_nodes(partition)) {
         return store_node(disk, partition, key, (struct view){0});

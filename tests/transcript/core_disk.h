@@ -50,6 +50,7 @@ struct disk {
     bool is_behind;        /* writes answer ERROR, for now */
     bool is_nearly_behind; /* the next write makes it so */
     uint32_t atomic_depth;
+    bool holds_log;       /* writes of votes and log records are PENDING, like those of keys */
     bool holds_flush;     /* remember_flush() is PENDING */
     bool holds_keyspaces; /* remember_keyspaces() is PENDING */
     bool holds_clock;     /* remember_clock() is PENDING */

@@ -1,12 +1,13 @@
 #include "core_group.h"
 
+#include "base/numbers.h"
 #include "replica/replica.h"
 #include "wire/eviction_message.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { REPLY_MS_MAX = 10000 }; /* an inquiry about a write to all regions takes several deadlines */
+enum { REPLY_MS_MAX = 10000 }; /* a write that is sent again takes several deadlines */
 
 static struct rig *new_member(struct group *group, struct rig_options options, uint32_t index) {
     options.self = index;
@@ -26,6 +27,18 @@ struct group *group_new(struct rig_options options) {
     return group;
 }
 
+struct group *group_new_sloppy(struct rig_options options) {
+    options.is_sloppy = true;
+    return group_new(options);
+}
+
+void group_turns_sloppy(struct group *group) {
+    group_run(group, 0);
+    for (uint32_t i = 0; i < group->count; i++) {
+        group->rigs[i]->options.is_sloppy = true;
+    }
+}
+
 void group_free(struct group *group) {
     for (uint32_t i = 0; i < group->count; i++) {
         rig_free(group->rigs[i]);
@@ -33,12 +46,26 @@ void group_free(struct group *group) {
     free(group);
 }
 
+/* A new replica asks for the votes of all partitions, again and again until they come. */
+static void lose_ballots(struct rig *rig) {
+    size_t kept = 0;
+    for (size_t i = 0; i < rig->sent_count; i++) {
+        if (rig->sent[i].kind != MESSAGE_BALLOT) {
+            rig->sent[kept++] = rig->sent[i];
+        }
+    }
+    rig->sent_count = kept;
+}
+
 void group_wipe(struct group *group, char member) {
     struct rig *old = group_rig(group, member);
     struct rig_options options = old->options;
     options.is_refilling = true;
     struct rig *rig = new_member(group, options, options.self);
-    pass_ns(rig, old->moment.now.ns - rig->moment.now.ns);
+    while (rig->moment.now.ns < old->moment.now.ns) {
+        pass_ns(rig, min_u64(old->moment.now.ns - rig->moment.now.ns, 100 * NS_PER_MS));
+        lose_ballots(rig);
+    }
     memcpy(rig->keys, old->keys, sizeof(rig->keys));
     rig->key_count = old->key_count;
     rig_forget(rig);

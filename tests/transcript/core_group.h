@@ -17,6 +17,10 @@ struct group {
 
 /* Zeros in the options mean the defaults. All nodes have tiny tree nodes. */
 struct group *group_new(struct rig_options options);
+/* Every member is a rig_new_sloppy(). */
+struct group *group_new_sloppy(struct rig_options options);
+/* From now on, as group_new_sloppy(). */
+void group_turns_sloppy(struct group *group);
 void group_free(struct group *group);
 
 static inline struct rig *group_rig(const struct group *group, char member) {

@@ -1,8 +1,9 @@
 #include "core_harness.h"
 
+#include "consensus/logs.h"
+#include "consensus/vote_copies.h"
 #include "core/shard.h"
 #include "front/session.h"
-#include "handover/handover.h"
 #include "links/lane.h"
 #include "replica/hints/hint_record.h"
 #include "replica/label.h"
@@ -13,6 +14,7 @@
 #include "wire/fence_message.h"
 #include "wire/member_record.h"
 #include "wire/membership_message.h"
+#include "wire/vote_record.h"
 #include "shared/summary.h"
 
 #include <stdio.h>
@@ -48,6 +50,7 @@ static void rig_link_dial(void *self, struct link *link, const char *address) {
     for (size_t i = 0; i < RIG_LINKS; i++) {
         struct fake_link *fake = &rig->links[i];
         if (fake->state == FAKE_FREE) {
+            buffer_release(&fake->own_answers);
             *fake = (struct fake_link){.state = FAKE_DIALING, .link = link, .peer = peer};
             if (rig->shows_links && peer == '?') {
                 print_format(&rig->log, "dials %s\n", address);
@@ -163,6 +166,13 @@ static void print_owners(struct rig *rig, const struct hint_owners *owners) {
 
 static void rig_watch_disk(void *context, const char *what, struct view key, struct view bytes) {
     struct rig *rig = context;
+    if (storage_holds_votes(disk_record(&rig->disk, key)->partition)) {
+        uint32_t slot;
+        if (rig->shows_log && log_record_key_decode(key, &slot)) {
+            print_format(&rig->log, "disk: %s log record\n", what);
+        }
+        return;
+    }
     line_begin(rig, "disk");
     print_format(&rig->log, "%s ", what);
     if (!storage_holds_keys(disk_record(&rig->disk, key)->partition)) {
@@ -179,6 +189,17 @@ static void rig_watch_disk(void *context, const char *what, struct view key, str
         print_owners(rig, &owners);
     }
     line_end(rig);
+}
+
+/* The linker sends the core's calls of consistency_classify() here (CMakeLists.txt). */
+struct operation __real_consistency_classify(const struct shard *shard, const struct operation *operation);
+struct operation __wrap_consistency_classify(const struct shard *shard, const struct operation *operation);
+
+struct operation __wrap_consistency_classify(const struct shard *shard, const struct operation *operation) {
+    const struct rig *rig = shard->options.driver.self;
+    struct operation marked = *operation;
+    marked.flags |= rig->options.is_sloppy ? OPERATION_WITHOUT_MAJORITY : 0;
+    return __real_consistency_classify(shard, &marked);
 }
 
 /* ---- a step ---- */
@@ -258,36 +279,19 @@ static void flush(struct rig *rig) {
     }
 }
 
-static void expect_no_rival(struct shard *shard) {
-    bool has_changed = false;
-    for (uint32_t index = 0; index < PARTITIONS; index++) {
-        struct claim *claim = shard->handovers->claims[index];
-        for (uint32_t i = 0; claim != NULL && i < claim->rival_count; i++) {
-            has_changed = has_changed || claim->rivals[i].expected_since.ns != 0;
-            claim->rivals[i].expected_since.ns = 0;
-        }
+/* The end of a turn sends and stores what the logs have collected. */
+static bool end_turn(struct rig *rig) {
+    const bool has_work = logs_have_work(rig->shard);
+    if (has_work) {
+        shard_end_turn(rig->shard, rig->moment);
     }
-    if (has_changed) {
-        handovers_review(shard);
-    }
-}
-
-/* Handovers take no time here, and wait for no peer that is away. tests/scenarios/handover tests them. */
-static bool continue_handovers(struct rig *rig) {
-    struct alarm *alarm = &rig->shard->handovers->alarm;
-    expect_no_rival(rig->shard);
-    const bool is_due = timer_is_scheduled(&alarm->timer) && alarm->timer.due.ns <= rig->moment.now.ns;
-    if (is_due) {
-        shard_begin_step(rig->shard, rig->moment);
-        alarm->ring(rig->shard, alarm);
-    }
-    return is_due;
+    return has_work;
 }
 
 void step_end(struct rig *rig) {
     do {
         flush(rig);
-    } while (continue_handovers(rig) || has_output(rig));
+    } while (end_turn(rig) || followers_answer(rig) || has_output(rig));
 }
 
 /* ---- life ---- */
@@ -338,6 +342,14 @@ void rig_assume_current(struct rig *rig) {
     }
 }
 
+/* A shard that starts copies the votes of all other replicas, and then hurries its anti-entropy. */
+static void assume_votes_are_copied(struct shard *shard) {
+    for (uint32_t i = 0; i < PARTITIONS; i++) {
+        shard->vote_copies->of[i].places = UINT8_MAX;
+    }
+    shard->vote_copies->is_complete = true;
+}
+
 static void start_shard(struct rig *rig, struct shard_options options) {
     struct summaries summaries = {0};
     struct buffer *entries = rig->options.summary_entries;
@@ -353,6 +365,9 @@ static void start_shard(struct rig *rig, struct shard_options options) {
     assembly_init(&rig->assembly, &options, front, &driver, &(struct dynamodb_options){.serves = false}, rig->moment);
     rig->shard = rig->assembly.core;
     rig_assume_current(rig);
+    if (!rig->options.is_refilling) {
+        assume_votes_are_copied(rig->shard);
+    }
     summaries_release(&summaries);
 }
 
@@ -455,8 +470,14 @@ struct rig *rig_new(struct rig_options options) {
         }
     }
     pass_ms(rig, 0);
+    rig->disk.holds_log = options.keeps_messages;
     rig_forget(rig);
     return rig;
+}
+
+struct rig *rig_new_sloppy(struct rig_options options) {
+    options.is_sloppy = true;
+    return rig_new(options);
 }
 
 void rig_free(struct rig *rig) {
@@ -471,6 +492,7 @@ void rig_free(struct rig *rig) {
         if (rig->links[i].state != FAKE_FREE) {
             frame_reader_release(&rig->links[i].reader);
         }
+        buffer_release(&rig->links[i].own_answers);
     }
     for (size_t i = 0; i < RIG_SHARDS; i++) {
         frame_reader_release(&rig->mail_readers[i]);
@@ -609,6 +631,12 @@ void client(struct rig *rig, const char *command, ...) {
     va_end(arguments);
     assert_in_range(size, 1, sizeof(text) - 1);
     client_says(rig, 0, text);
+}
+
+void client_writes(struct rig *rig, int number, const char *command) {
+    rig->agrees_with_reads = true;
+    client_says(rig, number, command);
+    rig->agrees_with_reads = false;
 }
 
 const char *token(struct rig *rig, const char *key, const char *text) {

@@ -2,20 +2,16 @@
  * links, the disk and the clock. All that the shard does is written down as lines, which the test names one by one:
  *
  *     client(rig, "SET k v");
- *     says(rig, "disk: write k a1=v",
- *               "B: put k a1=v, name what you keep",
- *               "C: put k a1=v, name what you keep");
- *     disk_done(rig);
- *     says_nothing(rig);
- *     answer(rig, 'B', "stored");
- *     says(rig, "client: OK");
+ *     says(rig, "disk: write k a1=v", "client: OK");
+ *
+ * The peers grant every ballot and acknowledge every append at once, and the log is durable at once. None of that is
+ * written down unless a test asks for it, as test_set.c does. A rig from rig_new_sloppy() uses no log at all.
  *
  * Members are A, B, C ... in the order of their ids; the shard is A's unless told. Lines of one step come in the order
- * disk, links (in the order in which they were made), mail, clients. Pings and pongs are not written down. The notation
- * of objects is that of core_notation.h. The key "k" is owned by A, B, C in this order (but for nodes of several
- * shards: whoever owns a partition of the rig's shard); see also rig_key().
- * The records of tree nodes are not written down. Of the peers B has answered fastest so far, then C, D
- * and so on: B is asked first. */
+ * disk, links (in the order in which they were made), mail, clients. Pings, pongs and the barriers of listings are not
+ * written down. The notation of objects is that of core_notation.h. The key "k" is owned by A, B, C in this order (but
+ * for nodes of several shards: whoever owns a partition of the rig's shard); see also rig_key(). The records of tree
+ * nodes are not written down. Of the peers B has answered fastest so far, then C, D and so on: B is asked first. */
 #ifndef GRAMME_CORE_HARNESS_H
 #define GRAMME_CORE_HARNESS_H
 
@@ -24,11 +20,13 @@
 
 #include "node/assembly.h"
 #include "repair/fence.h"
+#include "wire/append_message.h"
 #include "wire/exchange_message.h"
 #include "wire/fence_message.h"
 #include "wire/member_record.h"
 #include "wire/message.h"
 #include "wire/question_message.h"
+#include "wire/vote_message.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -48,6 +46,8 @@ enum {
 };
 
 enum { PEER_RUN = 1000 /* the incarnation of A, as its peers see it; those of the others count on */ };
+
+enum { PEER_TERM = 5 /* of peer_opens_term() */ };
 
 enum { RIG_OUTLINE_BYTES = 4096 };
 
@@ -94,6 +94,7 @@ struct rig_options {
     bool keeps_messages;              /* in rig.sent, for real peers (core_group.h) */
     uint64_t seed;                    /* 42 */
     bool has_virtual_work;            /* it has no clock within a step, and counts work as the simulator does */
+    bool is_sloppy;                   /* see rig_new_sloppy() */
     bool heeds_later; /* output that may wait does so (links/lane.h); else it leaves with the step that made it */
 };
 
@@ -111,6 +112,7 @@ struct fake_link {
     struct view shard_hello; /* the bodies of the handshake so far, in the notation's arena */
     struct view peer_hello;
     struct view shard_proof;
+    struct buffer own_answers; /* what the peer answers by itself, until the shard gets it */
 };
 
 /* A request that the shard sent to a peer, waiting for the test to answer it. */
@@ -200,7 +202,12 @@ struct rig {
     struct member_record last_record;        /* that the shard sent of itself */
     struct gossip_stamp last_stamp;          /* the same */
     bool shows_links;                        /* write down hellos, dials, closings and what the shard traces of peers */
-    struct hybrid_time last_time;            /* of the latest object in a put */
+    bool shows_log;                          /* write down ballots, appends, acknowledgements and log records */
+    bool holds_acks;                         /* votes and acknowledgements wait for peer_acks() */
+    bool agrees_with_reads;                  /* peers answer each READ with "same", and it is not written down */
+    uint64_t unconfirmed_term;               /* in the results of peers (routing/confirming.h) */
+    uint64_t peer_log_index;                 /* of the log that peer_opens_term() has begun */
+    struct hybrid_time last_time;            /* of the latest object in a put or an append */
     uint64_t last_wire_id;                   /* of the latest request sent to a peer */
     struct buffer log;
     uint64_t next_ping_ns;
@@ -208,6 +215,9 @@ struct rig {
 
 /* Zeros mean the defaults. The peers are linked when this returns. */
 struct rig *rig_new(struct rig_options options);
+/* Every request takes Dynamo's path, as if its origin had found that its partition has no majority (routing/sloppy.h).
+ * The peers stay reachable, so that a test can choose which of them answer. */
+struct rig *rig_new_sloppy(struct rig_options options);
 void rig_free(struct rig *rig);
 /* Makes the shard believe that it has missed no write. A new rig begins like that. */
 void rig_assume_current(struct rig *rig);
@@ -244,6 +254,8 @@ void client(struct rig *rig, const char *command, ...) __attribute__((format(pri
 /* For a request with binary arguments, which the caller has encoded. */
 void client_sends_bytes(struct rig *rig, int number, struct view bytes);
 void client_of(struct rig *rig, int number, const char *command, ...) __attribute__((format(printf, 3, 4)));
+/* A sloppy write reads its key first. This sends the command, and lets the peers answer that they have the same. */
+void client_writes(struct rig *rig, int number, const char *command);
 /* The text of a context, as GRAMME.PUT k v CONTEXT takes it. */
 const char *token(struct rig *rig, const char *key, const char *context);
 
@@ -270,9 +282,10 @@ struct object disk_object(struct rig *rig, const char *key);
 /* ---- peers ---- */
 
 /* Answers the oldest request to the peer that has no answer:
- *     "stored"  "stored, keeps b1 c2"  "stored, uninformed"  "object b1=v"  "same"  "absent"  "absent, uninformed"
+ *     "stored"  "object b1=v"  "same"  "absent"  "absent, uninformed"
  * "refused"  "failed" and operations: "done"  "done b1=v"  "unchanged"  "noreplicas"  "indoubt"  "noquorum"  "busy"
  * and of those on collections: "done, replies :1\r\n"
+ * and of a leader or one that is none: "logged done"  "noreplicas, no majority"  "noreplicas, no vote"
  * and of those LOCK: "held b1=v, next b2" */
 void answer(struct rig *rig, char peer, const char *text);
 /* The same for the n-th request to the peer since the test began, from 0; it may have been answered before. */
@@ -284,8 +297,6 @@ void answers_never(struct rig *rig, char peer);
 
 /* The peer asks the shard; its answer appears as a line. */
 void peer_puts(struct rig *rig, char peer, const char *key, const char *object, uint8_t flags);
-/* What a command changed of a collection, which was that before; a small one. */
-void peer_changes(struct rig *rig, char peer, const char *key, const char *before, const char *change);
 /* With PUT_HINT: for that owner. */
 void peer_hints(struct rig *rig, char peer, const char *key, const char *object, uint8_t flags, char hint_for);
 /* The same, labelled with a fence's number. */
@@ -327,6 +338,18 @@ void peer_groups(struct rig *rig, char peer, const char *key, const char *object
 void peer_sends(struct rig *rig, char peer, uint16_t shard, bool is_bulk, const struct buffer *frames);
 void peer_pings(struct rig *rig, char peer);
 void peer_answers_pings(struct rig *rig, char peer); /* all that came until now */
+
+/* ---- logs (core_log.c) ---- */
+
+/* Delivers the votes and acknowledgements of the peer that `holds_acks` has kept back. */
+void peer_acks(struct rig *rig, char peer);
+/* The peer leads the key's partition: it sends its empty log, an entry, and the news that all entries are committed. */
+void peer_opens_term(struct rig *rig, char peer, const char *key);
+void peer_appends(struct rig *rig, char peer, const char *key, const char *delta);
+void peer_commits(struct rig *rig, char peer, const char *key);
+/* For the harness, within a step. followers_answer() returns whether the shard has got anything. */
+void take_log_frame(struct rig *rig, struct fake_link *fake, const char *who, const struct frame *frame);
+bool followers_answer(struct rig *rig);
 
 /* ---- links ---- */
 

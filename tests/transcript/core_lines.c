@@ -1,9 +1,10 @@
 /* What the shard said, as lines. */
 #include "core_harness.h"
 
-#include "wire/attempt_message.h"
+#include "wire/receipt.h"
 #include "wire/cluster_version_message.h"
 #include "wire/catch_up_message.h"
+#include "wire/commit_message.h"
 #include "wire/compare_message.h"
 #include "wire/consensus_message.h"
 #include "wire/exchange_message.h"
@@ -67,7 +68,6 @@ static const char *put_word(uint8_t flags) {
     return (flags & PUT_REPAIR) != 0    ? "repair "
            : (flags & PUT_HINT) != 0    ? "hint "
            : (flags & PUT_HANDOFF) != 0 ? "home "
-           : (flags & PUT_CHANGE) != 0  ? "change "
                                         : "put ";
 }
 
@@ -87,7 +87,6 @@ static void print_put(struct rig *rig, struct view body) {
             print_format(&rig->log, ", for %c", 'A' + (char)index);
         }
     }
-    print_format(&rig->log, (put.flags & PUT_NAME_KEPT) != 0 ? ", name what you keep" : "");
     if (put.fence != LABEL_FIRST) {
         print_format(&rig->log, ", fence %u", (unsigned)put.fence);
     }
@@ -138,11 +137,11 @@ static void print_compared(struct rig *rig, struct view body) {
 static const char *verb_of(const struct operation *operation) {
     bool plain = (operation->flags & OPERATION_PLAIN) != 0;
     static const char *const names[OPERATION_KIND_COUNT] = {
-        [OPERATION_EXPIRE] = "expire",   [OPERATION_FLUSH] = "flush",     [OPERATION_KEYSPACES] = "keyspaces",
-        [OPERATION_MEMBERS] = "members", [OPERATION_RESTORE] = "restore", [OPERATION_LIST] = "list",
-        [OPERATION_THREAD] = "thread",   [OPERATION_SETTLE] = "settle",   [OPERATION_TABLE] = "users",
-        [OPERATION_WAIT] = "wait",       [OPERATION_MERGE] = "merge",     [OPERATION_LOCK] = "hold",
-        [OPERATION_INCREMENT] = "add",
+        [OPERATION_EXPIRE] = "expire",   [OPERATION_FLUSH] = "flush",           [OPERATION_KEYSPACES] = "keyspaces",
+        [OPERATION_MEMBERS] = "members", [OPERATION_RESTORE] = "restore",       [OPERATION_LIST] = "list",
+        [OPERATION_THREAD] = "thread",   [OPERATION_SETTLE] = "settle",         [OPERATION_TABLE] = "users",
+        [OPERATION_WAIT] = "wait",       [OPERATION_MERGE] = "merge",           [OPERATION_LOCK] = "hold",
+        [OPERATION_INCREMENT] = "add",   [OPERATION_ASK_LEADER] = "ask-leader",
     };
     if (names[operation->kind] != NULL) {
         return names[operation->kind];
@@ -151,7 +150,7 @@ static const char *verb_of(const struct operation *operation) {
         return operation_is_read(operation) ? "get" : "inspect";
     }
     if (operation->kind == OPERATION_REDO) {
-        return (const char *[]){"store-redo", "drop-redo", "write-redo", "decide-redo"}[operation->redo.verb];
+        return (const char *[]){"store-redo", "drop-redo"}[operation->redo.verb];
     }
     if ((operation->flags & OPERATION_TOMBSTONE) != 0) {
         return plain ? "del" : "putdel";
@@ -183,9 +182,39 @@ static void print_settled(struct rig *rig, struct view value) {
     assert_true(reader_finished(&reader));
 }
 
+/* The keys of a step are known by their locks, so only the operation's own key is named. */
+static void print_commit_step(struct rig *rig, const struct operation *operation) {
+    static const char *const kinds[] = {"", "confirm", "write", "prepare", "commit", "abort"};
+    struct commit_step step;
+    assert_true(commit_step_decode(operation->value, &step));
+    print_format(&rig->log, "operation %s", kinds[step.kind]);
+    if (step.kind < STEP_COMMIT) {
+        print_format(&rig->log, " ");
+        line_of_key(rig, operation->key);
+    }
+    struct reader parts = reader_of(step.parts);
+    for (struct commit_part part; commit_part_read(&parts, &part);) {
+        struct reader locks = reader_of(part.locks);
+        for (struct commit_lock lock; commit_lock_read(&locks, &lock);) {
+            struct object delta;
+            if (object_decode(commit_change_decode(lock.change).delta, &rig->notation.arena, &delta)) {
+                print_format(&rig->log, " ");
+                print_object(&rig->notation, &rig->log, &delta);
+            } else if (lock.change.size > 0) {
+                print_format(&rig->log, " (malformed)"); /* the test has granted the lock with an impossible dot */
+            }
+        }
+    }
+}
+
 static void print_operation(struct rig *rig, struct view body) {
     struct message_operation message;
     assert_true(message_decode_operation(body, &message));
+    if (message.operation.kind == OPERATION_COMMIT_STEP) {
+        print_commit_step(rig, &message.operation);
+        print_format(&rig->log, message.hopped ? ", hopped" : "");
+        return;
+    }
     print_format(&rig->log, "operation %s ", verb_of(&message.operation));
     if (message.operation.kind == OPERATION_SETTLE) {
         print_settled(rig, message.operation.value);
@@ -199,11 +228,14 @@ static void print_operation(struct rig *rig, struct view body) {
     bool is_text = message.operation.kind != OPERATION_KEYSPACES && message.operation.kind != OPERATION_TABLE &&
                    message.operation.kind != OPERATION_RESTORE && message.operation.kind != OPERATION_LIST &&
                    message.operation.kind != OPERATION_THREAD && message.operation.kind != OPERATION_SETTLE &&
-                   message.operation.kind != OPERATION_REDO && message.operation.kind != OPERATION_MERGE;
+                   message.operation.kind != OPERATION_REDO && message.operation.kind != OPERATION_MERGE &&
+                   message.operation.kind != OPERATION_ASK_LEADER;
     if (is_text && message.operation.value.size > 0) {
         print_format(&rig->log, " ");
         print_bytes(&rig->log, message.operation.value);
     }
+    const bool is_sloppy = (message.operation.flags & OPERATION_WITHOUT_MAJORITY) != 0;
+    print_format(&rig->log, is_sloppy && !rig->options.is_sloppy ? ", without a majority" : "");
     print_format(&rig->log, message.hopped ? ", hopped" : "");
 }
 
@@ -216,17 +248,8 @@ static void print_put_answer(struct rig *rig, struct view body) {
                         : answer.status == ANSWER_REFUSED ? "refused"
                         : answer.status == ANSWER_FAILED  ? "failed"
                         : answer.status == ANSWER_OTHER   ? "other"
-                        : answer.status == ANSWER_SAME    ? "same"
                                                           : "?";
     print_format(&rig->log, "%s", words);
-    if (answer.kept.size > 0) {
-        struct context context;
-        struct reader kept = reader_of(answer.kept);
-        assert_true(context_decode(&kept, &rig->notation.arena, &context));
-        print_format(&rig->log, ", keeps ");
-        print_context(&rig->notation, &rig->log, &context);
-        print_format(&rig->log, reader_left(&kept) > 0 ? " and elements" : "");
-    }
 }
 
 static void print_read_answer(struct rig *rig, struct view body) {
@@ -244,7 +267,7 @@ static void print_read_answer(struct rig *rig, struct view body) {
 /* The answer to a peer's LOCK: the key as it was read, and the dot of what will be written. */
 static void print_held(struct rig *rig, struct view bytes, struct rig_hold *hold) {
     struct held_message held;
-    assert_true(held_message_decode(bytes, &rig->notation.arena, &held));
+    assert_true(held_message_decode(bytes, &held));
     assert_true(node_id_equal(held.holder, rig->ids[rig->options.self]));
     hold->hold = held.hold;
     hold->stamp = held.stamp;
@@ -540,15 +563,6 @@ static void print_word_of_members(struct rig *rig, const struct frame *frame) {
 
 static void print_coordination(struct rig *rig, const struct frame *frame) {
     switch (frame->kind) {
-    case MESSAGE_LIST_ATTEMPTS:
-    case MESSAGE_OPEN_ATTEMPTS:
-    case MESSAGE_PROPOSAL:
-    case MESSAGE_PROPOSAL_ANSWER:
-        print_format(&rig->log, "about attempts");
-        break;
-    case MESSAGE_LEASE_RETURNED:
-        print_format(&rig->log, "lease returned");
-        break;
     case MESSAGE_RENEW_LEASE:
     case MESSAGE_LEASE_RENEWED:
         print_format(&rig->log, frame->kind == MESSAGE_RENEW_LEASE ? "renew lease" : "lease renewed");

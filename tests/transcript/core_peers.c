@@ -1,7 +1,6 @@
 /* The peers' ends of the links, and their words. */
 #include "core/shard.h"
 #include "core_harness.h"
-#include "handover/handover.h"
 #include "links/lane.h"
 #include "members/gossip.h"
 #include "members/member_records.h"
@@ -25,6 +24,8 @@
 #include "wire/question_message.h"
 #include "wire/recovery_message.h"
 #include "wire/share_message.h"
+
+#include "wire/thread_question.h"
 #include "wire/witness_message.h"
 
 #include <stdio.h>
@@ -149,20 +150,6 @@ static void take_gossip(struct rig *rig, const char *who, const struct frame *fr
     }
 }
 
-/* The peers yield to every claim at once. The answer bypasses the link, where it would count as a sign of life. */
-static void take_claim(struct rig *rig, const struct fake_link *fake, const struct frame *frame) {
-    struct claim_report report;
-    assert_true(message_decode_claim(frame->body, &report));
-    struct buffer answer = {0};
-    message_encode_claim(
-        &answer, &(struct claim_report){.partition = report.partition, .number = report.number, .seen = report.number});
-    struct view bytes = buffer_view(&answer);
-    struct frame reply;
-    assert_true(frame_peek(&bytes, &reply));
-    handovers_receive(rig->shard, &(struct source){.lane = fake->link->lane}, MESSAGE_CLAIM, reply.body);
-    buffer_release(&answer);
-}
-
 static bool is_ignored(uint8_t kind) {
     switch (kind) {
     case MESSAGE_PONG:
@@ -179,6 +166,54 @@ static bool is_ignored(uint8_t kind) {
         return true;
     default:
         return false;
+    }
+}
+
+static bool is_of_log(const struct frame *frame) {
+    return frame->kind == MESSAGE_BALLOT || frame->kind == MESSAGE_VOTE || frame->kind == MESSAGE_APPEND ||
+           frame->kind == MESSAGE_ACK;
+}
+
+/* A listing begins with a barrier at all members (queries/barriers.h). */
+static bool is_barrier(const struct frame *frame) {
+    struct message_operation message;
+    struct share_ask ask;
+    return frame->kind == MESSAGE_OPERATION && message_decode_operation(frame->body, &message) &&
+           message.operation.kind == OPERATION_LIST && share_ask_decode(message.operation.value, &ask) &&
+           ask.question == SHARE_THREADS && ask.text.size == 1 && ask.text.data[0] == THREAD_BARRIER;
+}
+
+static void pass_barrier(struct fake_link *fake, const struct asked *asked) {
+    const struct view partitions = view_of(asked->partitions, sizeof(asked->partitions));
+    struct buffer object = {0};
+    share_encode(&object, &(struct share){.reached.partition = RIG_PARTITIONS, .told = partitions, .sure = partitions});
+    message_encode_result(&fake->own_answers,
+                          &(struct message_result){.request = asked->request, .result.object = buffer_view(&object)});
+    buffer_release(&object);
+}
+
+/* A message that a test or a real peer must answer, or an answer of the shard. */
+static void take_other(struct rig *rig, struct fake_link *fake, const struct frame *frame) {
+    char who[16];
+    name_link(fake, who, sizeof(who));
+    take_summary(rig, frame);
+    if (rig->options.keeps_messages) {
+        keep_message(rig, fake, frame);
+    } else {
+        note_asked(rig, fake, frame);
+    }
+    if (is_of_log(frame)) {
+        take_log_frame(rig, fake, who, frame);
+    } else if (!rig->options.keeps_messages && is_barrier(frame)) {
+        pass_barrier(fake, &rig->asked[--rig->asked_count]);
+    } else if (frame->kind == MESSAGE_READ && rig->agrees_with_reads) {
+        const struct message_read_answer same = {.request = rig->asked[--rig->asked_count].request,
+                                                 .status = ANSWER_SAME,
+                                                 .informed = true,
+                                                 .fence = LABEL_FIRST};
+        message_encode_read_answer(&fake->own_answers, &same);
+    } else {
+        line_of_frame(rig, who, frame);
     }
 }
 
@@ -239,14 +274,7 @@ static void take_frame(struct rig *rig, struct fake_link *fake, const struct fra
         }
         break;
     default:
-        take_summary(rig, frame);
-        if (rig->options.keeps_messages) {
-            keep_message(rig, fake, frame);
-        } else {
-            note_asked(rig, fake, frame);
-        }
-        name_link(fake, who, sizeof(who));
-        line_of_frame(rig, who, frame);
+        take_other(rig, fake, frame);
     }
 }
 
@@ -255,11 +283,7 @@ void flush_link(struct rig *rig, struct fake_link *fake) {
     struct buffer *output = link_output(fake->link);
     struct view bytes = buffer_view(output);
     while (frame_reader_next(&fake->reader, &bytes, &frame) == FRAME_READY) {
-        if (frame.kind == MESSAGE_CLAIM) {
-            take_claim(rig, fake, &frame);
-        } else {
-            take_frame(rig, fake, &frame);
-        }
+        take_frame(rig, fake, &frame);
     }
     assert_int_equal(bytes.size, 0);
     buffer_clear(output);
@@ -349,6 +373,7 @@ struct fake_link *link_accepts(struct rig *rig, char peer, uint16_t shard, bool 
     for (size_t i = 0; i < RIG_LINKS; i++) {
         struct fake_link *fake = &rig->links[i];
         if (fake->state == FAKE_FREE) {
+            buffer_release(&fake->own_answers);
             *fake = (struct fake_link){
                 .state = FAKE_OPEN, .peer = peer, .shard = shard, .is_bulk = is_bulk, .is_accepted = true};
             fake->reader = (struct frame_reader){0};
@@ -474,12 +499,6 @@ void peer_hints(struct rig *rig, char peer, const char *key, const char *object,
     if (hint_for != 0) {
         put.hint_for = rig->ids[hint_for - 'A'];
     }
-    peer_sends_put(rig, peer, &put);
-}
-
-void peer_changes(struct rig *rig, char peer, const char *key, const char *before, const char *change) {
-    struct message_put put = put_of(rig, key, change, PUT_CHANGE);
-    put.before = hash128(notation_object_bytes(&rig->notation, before));
     peer_sends_put(rig, peer, &put);
 }
 
@@ -818,13 +837,10 @@ static const char *after(const char *text, const char *start) {
     return strncmp(text, start, size) == 0 ? text + size : NULL;
 }
 
-static void encode_put_answer(struct rig *rig, struct buffer *frames, uint64_t request, const char *text) {
-    struct message_put_answer answer = {.request = request, .status = ANSWER_FAILED, .informed = true};
-    const char *kept = after(text, "stored, keeps ");
-    if (strcmp(text, "stored") == 0 || strcmp(text, "stored, uninformed") == 0 || kept != NULL) {
+static void encode_put_answer(struct buffer *frames, uint64_t request, const char *text) {
+    struct message_put_answer answer = {.request = request, .status = ANSWER_FAILED};
+    if (strcmp(text, "stored") == 0) {
         answer.status = ANSWER_STORED;
-        answer.informed = strcmp(text, "stored, uninformed") != 0;
-        answer.kept = kept == NULL ? (struct view){0} : notation_context_bytes(&rig->notation, kept);
     } else if (strcmp(text, "refused") == 0) {
         answer.status = ANSWER_REFUSED;
     } else if (strcmp(text, "other") == 0) {
@@ -877,18 +893,26 @@ static void encode_held(struct rig *rig, struct buffer *frames, const struct ask
     struct buffer encoded = {0};
     held_message_encode(&encoded, &held);
     struct message_result message = {.request = asked->request, .result.object = buffer_view(&encoded)};
+    message.result.judged_at_ms = rig->options.is_sloppy ? 0 : rig->moment.wall.ms; /* only a leader has a time */
     message_encode_result(frames, &message);
     buffer_release(&encoded);
 }
 
 static void encode_result(struct rig *rig, struct buffer *frames, const struct asked *asked, const char *text) {
     static const char *const outcomes[] = {"done", "unchanged", "noreplicas", "indoubt", "noquorum", "busy", "refused"};
+    const char *logged = after(text, "logged ");
+    text = logged != NULL ? logged : text;
     for (size_t i = 0; i < sizeof(outcomes) / sizeof(outcomes[0]); i++) {
         const char *rest = after(text, outcomes[i]);
         if (rest == NULL) {
             continue;
         }
         struct message_result message = {.request = asked->request, .result.outcome = (enum outcome)i};
+        message.result.unconfirmed_term = rig->unconfirmed_term;
+        message.result.is_logged = logged != NULL;
+        message.result.reason = strcmp(rest, ", no majority") == 0 ? REASON_NO_MAJORITY
+                                : strcmp(rest, ", no vote") == 0   ? REASON_NO_VOTE
+                                                                   : REASON_NONE;
         if (asked->operation == OPERATION_PROGRAM && message.result.outcome == OUTCOME_DONE) {
             message.result.object = VIEW("+done\r\n");
         } else if (after(rest, ", replies ") != NULL) {
@@ -907,7 +931,7 @@ void give_answer(struct rig *rig, struct asked *asked, const char *text) {
     asked->is_answered = true;
     switch (asked->kind) {
     case MESSAGE_PUT:
-        encode_put_answer(rig, &frames, asked->request, text);
+        encode_put_answer(&frames, asked->request, text);
         break;
     case MESSAGE_READ:
         encode_read_answer(rig, &frames, asked->request, text);

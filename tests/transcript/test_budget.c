@@ -211,6 +211,7 @@ static void a_full_step_leaves_requests_to_later_steps_in_order(void **state) {
     enum { PUSHES = 40, STEP_BYTES = 20000 };
     (void)state;
     struct rig *rig = single_node((struct budget){.step_bytes = STEP_BYTES}, false);
+    rig->options.is_sloppy = true;
     struct buffer pipeline = {0};
     for (int i = 0; i < PUSHES; i++) {
         char line[32];

@@ -200,13 +200,12 @@ static void a_text_is_taken_from_whoever_has_it(void **state) {
     client(rig, "EVALSHA " RETURN_1 " 1 k");
     says(rig, asked_b, asked_c);
     tells_text(rig, 'C', "return 1");
-    says(rig, "B: read k...");
+    says(rig, "client: :1");
     tells_text(rig, 'B', "return 1");
     says_nothing(rig);
-    answer(rig, 'B', "same");
-    says(rig, "client: :1");
+
     client(rig, "EVALSHA " RETURN_1 " 1 k");
-    says(rig, "B: read k...");
+    says(rig, "client: :1");
     rig_free(rig);
 }
 

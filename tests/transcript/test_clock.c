@@ -13,7 +13,7 @@ static void nothing_is_stamped_before_the_bound_is_durable(void **state) {
     client(rig, "SET k v");
     says_nothing(rig);
     disk_done(rig); /* the bound is on the disk */
-    says(rig, "disk: write k a1=v", "B: put k a1=v, name what you keep", "C: put k a1=v, name what you keep");
+    says(rig, "disk: write k a1=v", "client: OK");
     assert_true(rig->last_time.value < rig->disk.clock_bound.value);
     assert_true(shard_is_ready(rig->shard));
     rig_free(rig);
@@ -21,7 +21,8 @@ static void nothing_is_stamped_before_the_bound_is_durable(void **state) {
 
 static void what_waited_for_the_bound_past_its_deadline_did_nothing(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){.holds_clock = true});
+    struct rig *rig = rig_new_sloppy((struct rig_options){.holds_clock = true});
+    rig->agrees_with_reads = true;
     client_of(rig, 0, "SET k v");
     client_of(rig, 1, "GRAMME.PUT k w");
     pass_ms(rig, 1000);
@@ -34,7 +35,7 @@ static void what_waited_for_the_bound_past_its_deadline_did_nothing(void **state
 
 static void reads_need_no_bound(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){.holds_clock = true});
+    struct rig *rig = rig_new_sloppy((struct rig_options){.holds_clock = true});
     client(rig, "GET k");
     says(rig, "B: read k");
     answer(rig, 'B', "absent");
@@ -46,7 +47,8 @@ static void reads_need_no_bound(void **state) {
 
 static void a_disk_that_cannot_take_the_bound_stops_writes(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){.holds_clock = true});
+    struct rig *rig = rig_new_sloppy((struct rig_options){.holds_clock = true});
+    rig->agrees_with_reads = true;
     disk_fails(rig);
     rig->disk.has_stopped = true;
     client(rig, "SET k v");
@@ -74,7 +76,7 @@ static void the_bound_is_extended_ahead_of_need(void **state) {
     assert_true(rig->disk.clock_bound.value > present(rig));
     assert_true(rig->disk.clock_bound.value > first);
     client(rig, "SET k v");
-    says(rig, "disk: write k a1=v", "B: put k a1=v, name what you keep", "C: put k a1=v, name what you keep");
+    says(rig, "disk: write k a1=v", "client: OK");
     rig_free(rig);
 }
 
@@ -134,6 +136,11 @@ static void it_still_reads_and_stores(void **state) {
     peer_puts(rig, 'B', "k", "b1=x@+61000", 0);
     says(rig, "disk: write k b1=x"); /* nobody refuses a stamped object for its time */
     client(rig, "GET k");
+    says(rig, "B: operation get k, hopped"); /* it cannot lead */
+    answer(rig, 'B', "done b1=x");
+    says(rig, "client: x");
+    rig->options.is_sloppy = true;
+    client(rig, "GET k");
     says(rig, "B: read k");
     answer(rig, 'B', "same");
     says(rig, "client: x");
@@ -144,7 +151,7 @@ static void one_peer_whose_clock_is_off_is_its_own_affair(void **state) {
     (void)state;
     struct rig *rig = with_offsets(500000, 0);
     client(rig, "SET k v");
-    says(rig, "disk: write k a1=v", "B: put k a1=v, name what you keep", "C: put k a1=v, name what you keep");
+    says(rig, "disk: write k a1=v", "client: OK");
     rig_free(rig);
 }
 
@@ -152,9 +159,10 @@ static void one_peer_whose_clock_is_off_is_its_own_affair(void **state) {
 static void a_tie_does_not_stop_writes(void **state) {
     (void)state;
     struct rig *rig = with_offsets(500000, 0);
+    rig->agrees_with_reads = true;
     peer_dies(rig, 'C');
     client(rig, "SET k v");
-    says(rig, "disk: write k a1=v", "B: put k a1=v, name what you keep");
+    says(rig, "disk: write k a1=v", "client: OK");
     rig_free(rig);
 }
 
@@ -162,7 +170,7 @@ static void a_minute_is_still_tolerated(void **state) {
     (void)state;
     struct rig *rig = with_offsets(60000, 60000);
     client(rig, "SET k v");
-    says(rig, "disk: write k a1=v", "B: put k a1=v, name what you keep", "C: put k a1=v, name what you keep");
+    says(rig, "disk: write k a1=v", "client: OK");
     rig_free(rig);
 }
 
@@ -174,7 +182,7 @@ static void a_clock_that_was_set_right_coordinates_again(void **state) {
     pass_ms(rig, 300);
     rig_forget(rig);
     client(rig, "SET k v");
-    says(rig, "disk: write k a1=v", "B: put k a1=v, name what you keep", "C: put k a1=v, name what you keep");
+    says(rig, "disk: write k a1=v", "client: OK");
     rig_free(rig);
 }
 

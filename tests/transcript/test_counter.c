@@ -4,7 +4,7 @@
 
 static void an_addition_reads_at_r_and_goes_to_a_counter_of_its_own(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     disk_holds(rig, "k", "b2=(+7) & c1=100");
     client(rig, "INCRBY k 5");
     says(rig, "B: read k");
@@ -24,7 +24,7 @@ static void an_addition_reads_at_r_and_goes_to_a_counter_of_its_own(void **state
 
 static void what_is_no_integer_is_left_alone(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     disk_holds(rig, "k", "b1=x");
     client(rig, "INCR k");
     says(rig, "B: read k");
@@ -32,7 +32,7 @@ static void what_is_no_integer_is_left_alone(void **state) {
     says(rig, "client: -ERR value is not an integer or out of range");
     rig_free(rig);
 
-    rig = rig_new((struct rig_options){0});
+    rig = rig_new_sloppy((struct rig_options){0});
     disk_holds(rig, "k", "b1=9223372036854775807");
     client(rig, "INCR k");
     says(rig, "B: read k");
@@ -43,14 +43,10 @@ static void what_is_no_integer_is_left_alone(void **state) {
 
 static void a_set_resets_what_it_has_seen_of_a_counter(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     disk_holds(rig, "k", "b2=(+7) over b1-4");
-    client(rig, "SET k 100");
-    says(rig, "disk: write k a1=100 over b2-7", "B: put k a1=100 over b2-7, name what you keep",
-         "C: put k a1=100 over b2-7, name what you keep");
-    disk_done(rig);
-    answer(rig, 'B', "stored, keeps b3-9"); /* two more that the SET had not seen: its second stamp has */
-    says(rig, "disk: write k a2=100 over b3-9", "B: put k a2=100 over b3-9", "C: put k a2=100 over b3-9");
+    client_writes(rig, 0, "SET k 100");
+    says(rig, "disk: write k a1=100 over b2-7", "B: put k a1=100 over b2-7", "C: put k a1=100 over b2-7");
     disk_done(rig);
     answer(rig, 'B', "stored");
     says(rig, "client: OK");
@@ -60,7 +56,7 @@ static void a_set_resets_what_it_has_seen_of_a_counter(void **state) {
 /* The trap that resets are there for. */
 static void an_addition_beside_a_set_that_had_not_seen_it_counts_alone(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     disk_holds(rig, "k", "b2=(+9) over b1");
     peer_puts(rig, 'C', "k", "c1=100 over b1-4", 0);
     says(rig, "disk: write k b2=(+9) & c1=100 over b1-4");
@@ -75,7 +71,7 @@ static void an_addition_beside_a_set_that_had_not_seen_it_counts_alone(void **st
 
 static void an_actor_goes_on_from_the_sum_that_was_replaced(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     client(rig, "INCRBY k 40");
     says(rig, "B: read k");
     answer(rig, 'B', "absent");
@@ -100,7 +96,7 @@ static void an_actor_goes_on_from_the_sum_that_was_replaced(void **state) {
 
 static void a_counter_that_expired_is_reset(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     client(rig, "INCRBY k 40");
     answer(rig, 'B', "absent");
     disk_done(rig);
@@ -115,43 +111,9 @@ static void a_counter_that_expired_is_reset(void **state) {
     rig_free(rig);
 }
 
-/* An older value than the SET's stands at B with a later time, under `lww`, and an addition came between the stamps. */
-static void an_addition_does_not_make_a_set_seem_followed(void **state) {
-    (void)state;
-    struct rig *rig = rig_new((struct rig_options){.conflict = CONFLICT_LWW});
-    client_of(rig, 0, "SET k 5");
-    says(rig, "disk: write k a1=5", "B: put k a1=5, name what you keep", "C: put k a1=5, name what you keep");
-    client_of(rig, 1, "INCR k");
-    says(rig, "B: read k");
-    answer_nth(rig, 'B', 1, "object b1=100@5");
-    says(rig, "disk: write k b1=100 over a1", "disk: write k a2=(+1) & b1=100", "B: repair k b1=100 over a1",
-         "B: put k a2=(+1) & b1=100", "C: put k a2=(+1) & b1=100");
-    answer(rig, 'B', "stored, keeps b1");
-    disk_done(rig);
-    says(rig, "disk: write k a2=(+1) & a3=5 over b1", "B: put k a2=(+1) & a3=5 over b1",
-         "C: put k a2=(+1) & a3=5 over b1");
-    rig_free(rig);
-}
-
-static void a_second_stamp_leaves_what_was_added_to_the_first(void **state) {
-    (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
-    client_of(rig, 0, "SET k 5");
-    says(rig, "disk: write k a1=5", "B: put k a1=5, name what you keep", "C: put k a1=5, name what you keep");
-    client_of(rig, 1, "INCR k");
-    says(rig, "B: read k");
-    answer_nth(rig, 'B', 1, "same");
-    says(rig, "disk: write k a1=5 & a2=(+1)", "B: put k a1=5 & a2=(+1)", "C: put k a1=5 & a2=(+1)");
-    disk_done(rig);
-    answer(rig, 'B', "stored, keeps c1");
-    says(rig, "disk: write k a2=(+1) & a3=5 over c1", "B: put k a2=(+1) & a3=5 over c1",
-         "C: put k a2=(+1) & a3=5 over c1");
-    rig_free(rig);
-}
-
 static void a_context_from_before_a_fold_is_refused(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     disk_holds(rig, "k", "b2=(+7) over F1");
     client(rig, "GRAMME.PUT k 100 CONTEXT %s", token(rig, "k", "c1-3"));
     says(rig, "client: -ERR the context is out of date...");
@@ -165,7 +127,7 @@ static void a_context_from_before_a_fold_is_refused(void **state) {
 /* Another replica may have folded the four counters into the one that this context covers. */
 static void a_context_with_a_part_of_the_next_fold_is_refused(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     disk_holds(rig, "k", "b1=(+1) & c1=(+2) & d1=(+3) & e1=(+4)");
     client(rig, "GRAMME.PUT k 100 CONTEXT %s", token(rig, "k", "e1-4"));
     says(rig, "client: -ERR the context is out of date...");
@@ -177,7 +139,7 @@ static void a_context_with_a_part_of_the_next_fold_is_refused(void **state) {
 /* The version entry of c has been pruned, so nothing else shows that the sum includes its 3. */
 static void a_restore_does_not_add_a_folded_counter_again(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     disk_holds(rig, "k", "b2=(+7) over F1");
     peer_operates(rig, 'B', true, "restore k b2=(+4) & c1=(+3)");
     says(rig, "B: result unchanged");
@@ -192,8 +154,6 @@ int main(void) {
         cmocka_unit_test(an_addition_beside_a_set_that_had_not_seen_it_counts_alone),
         cmocka_unit_test(an_actor_goes_on_from_the_sum_that_was_replaced),
         cmocka_unit_test(a_counter_that_expired_is_reset),
-        cmocka_unit_test(an_addition_does_not_make_a_set_seem_followed),
-        cmocka_unit_test(a_second_stamp_leaves_what_was_added_to_the_first),
         cmocka_unit_test(a_context_from_before_a_fold_is_refused),
         cmocka_unit_test(a_context_with_a_part_of_the_next_fold_is_refused),
         cmocka_unit_test(a_restore_does_not_add_a_folded_counter_again),

@@ -1,6 +1,7 @@
 /* How replicas exchange collections: deltas, catch-ups, hints and damage (docs/internals/collections.md). */
 #include "core_group.h"
 #include "links/lane.h"
+#include "links/lane.h"
 #include "orset/part.h"
 #include "shared/shard_state.h"
 #include "wire/catch_up_message.h"
@@ -26,11 +27,12 @@ static void add_fields_that_c_misses(struct group *group, int first, int end) {
 static void a_delta_has_only_what_the_write_touched(void **state) {
     (void)state;
     struct group *group = group_new((struct rig_options){0});
+    group_rig(group, 'A')->shows_log = true;
     add_fields(group, 0, FIELDS);
     expect(group, 'A', "HINCRBY k n 5", ":5");
-    assert_true(was_said(group_rig(group, 'A'), "B: put k delta(a41=n:+5) of a41\n"));
+    assert_true(was_said(group_rig(group, 'A'), "B: append write k delta(a41=n:+5) of a41\n"));
     expect(group, 'A', "HDEL k 7", ":1");
-    assert_true(was_said(group_rig(group, 'A'), "B: put k delta() of a42\n"));
+    assert_true(was_said(group_rig(group, 'A'), "B: append write k delta() of a42\n"));
     disk_has(group_rig(group, 'B'), "k", "tree(40 elements) of a1-42");
     assert_true(group_agree(group, "k", 'A', 'C'));
     group_free(group);
@@ -41,7 +43,7 @@ static void deltas_merge_in_any_order_and_repeatedly(void **state) {
     static const char *const commands[DELTAS] = {"HSETNX k f old", "DEL k", "HSETNX k g new", "HINCRBY k f 3",
                                                  "HDEL k g"};
     (void)state;
-    struct group *group = group_new((struct rig_options){.read_quorum = 1});
+    struct group *group = group_new_sloppy((struct rig_options){.read_quorum = 1});
     struct rig *a = group_rig(group, 'A');
     group->held_for = 'C';
     for (size_t i = 0; i < DELTAS; i++) {
@@ -65,10 +67,9 @@ static void deltas_merge_in_any_order_and_repeatedly(void **state) {
     group_free(group);
 }
 
-/* The slow replica has missed a write, so it would reject a proposal, and too late to be sent the delta again. */
-static void a_slow_replica_gets_every_optimistic_write(void **state) {
+static void a_slow_replica_that_has_missed_a_write_gets_the_next(void **state) {
     (void)state;
-    struct group *group = group_new((struct rig_options){0});
+    struct group *group = group_new_sloppy((struct rig_options){0});
     add_fields(group, 0, 1);
     add_fields_that_c_misses(group, 1, 2);
     group_rig(group, 'A')->shard->peers[2].latency_p95_ns = NS_PER_S;
@@ -77,45 +78,6 @@ static void a_slow_replica_gets_every_optimistic_write(void **state) {
     group->held_for = 0;
     group_run(group, 2);
     assert_int_equal(part_count(disk_object(group_rig(group, 'C'), "k").collection), 2);
-    group_free(group);
-}
-
-static void a_proposal_goes_to_the_other_replica_if_the_first_is_silent(void **state) {
-    (void)state;
-    for (char silent = 'B'; silent != 'D'; silent++) {
-        struct group *group = group_new((struct rig_options){0});
-        add_fields(group, 0, 1);
-        group_run(group, 5);
-        group->held_for = silent;
-        expect(group, 'A', "HSET k f v", ":1");
-        group_free(group);
-    }
-}
-
-/* Its coordinator may have withdrawn it after the first answer. */
-static void a_rejected_proposal_is_rejected_again_after_the_replica_has_caught_up(void **state) {
-    (void)state;
-    struct group *group = group_new((struct rig_options){0});
-    struct rig *a = group_rig(group, 'A');
-    struct rig *c = group_rig(group, 'C');
-    add_fields(group, 0, 1);
-    group_run(group, 5);
-    group->held_for = 'C';
-    add_fields(group, 1, 2);
-    group->holds[MESSAGE_PUT] = true;
-    client(a, "HSET k f v");
-    group_run(group, 30);
-    struct view proposal = {0};
-    for (size_t i = 0; i < a->sent_count; i++) {
-        proposal = a->sent[i].peer == 'C' && a->sent[i].kind == MESSAGE_PUT ? a->sent[i].frame : proposal;
-    }
-    for (int attempt = 0; attempt < 2; attempt++) {
-        rig_forget(c);
-        link_sends(c, rig_link(c, 'A', 0, false), proposal);
-        says(c, "A: other");
-        group_deliver(group, 'C', MESSAGE_PUT);
-        assert_int_equal(part_count(disk_object(c, "k").collection), 2);
-    }
     group_free(group);
 }
 
@@ -135,7 +97,7 @@ static void a_replica_that_keeps_missing_deltas_catches_up(void **state) {
 
 static void a_read_waits_until_its_coordinator_has_caught_up(void **state) {
     (void)state;
-    struct group *group = group_new((struct rig_options){0});
+    struct group *group = group_new_sloppy((struct rig_options){0});
     struct rig *c = group_rig(group, 'C');
     add_fields(group, 0, FIELDS);
     add_fields_that_c_misses(group, FIELDS, FIELDS + 2);
@@ -153,7 +115,7 @@ static void a_read_waits_until_its_coordinator_has_caught_up(void **state) {
 
 static void a_delta_that_is_on_its_way_needs_no_catch_up(void **state) {
     (void)state;
-    struct group *group = group_new((struct rig_options){0});
+    struct group *group = group_new_sloppy((struct rig_options){0});
     struct rig *c = group_rig(group, 'C');
     add_fields(group, 0, FIELDS);
     group->held_for = 'C';
@@ -198,11 +160,13 @@ static void a_string_replaces_a_collection_that_its_coordinator_missed(void **st
 static void a_deletion_spares_a_concurrent_addition(void **state) {
     (void)state;
     struct group *group = group_new((struct rig_options){.write_quorum = 1});
+    group_run(group, RELINK_MS);
     add_fields(group, 0, FIELDS);
     group_disconnect(group, 'C', "AB");
     expect(group, 'C', "HSET k unseen 1", ":1");
     expect(group, 'A', "DEL k", ":1");
     group_connect(group, 'C', "AB");
+    group_turns_sloppy(group); /* so that the read includes the copy of C */
     expect(group, 'C', "HGETALL k", "[unseen, 1]");
     group_free(group);
 }
@@ -234,6 +198,7 @@ static void hinted_handoff_adds_deltas_and_removes_nothing_else(void **state) {
 static void a_read_includes_the_deltas_of_a_hint(void **state) {
     (void)state;
     struct group *group = group_with_a_hint();
+    group_turns_sloppy(group);
     group_connect(group, 'C', "D");
     expect(group, 'C', "HLEN k", ":42");
     group_free(group);
@@ -242,6 +207,7 @@ static void a_read_includes_the_deltas_of_a_hint(void **state) {
 static void a_hint_alone_is_not_taken_for_the_collection(void **state) {
     (void)state;
     struct group *group = group_with_a_hint();
+    group_turns_sloppy(group);
     group_wipe(group, 'C');
     group_disconnect(group, 'C', "AB");
     group_connect(group, 'C', "D");
@@ -268,7 +234,7 @@ static struct disk_record *nth_tree_node(struct rig *rig, size_t nth) {
 static void a_damaged_tree_node_is_refilled_from_another_replica(void **state) {
     (void)state;
     for (size_t nth = 0;; nth++) {
-        struct group *group = group_new((struct rig_options){0});
+        struct group *group = group_new_sloppy((struct rig_options){0});
         add_fields(group, 0, FIELDS / 2);
         const char *whole = group_ask(group, 'B', "HGETALL k");
         struct disk_record *node = nth_tree_node(group_rig(group, 'A'), nth);
@@ -297,11 +263,12 @@ static void a_write_outlives_its_deadline_while_tree_nodes_arrive(void **state) 
         nth_tree_node(a, count)->is_pending = true;
     }
     rig_forget(a);
+    a->shows_log = true;
     client(a, "HDEL k 1 2 3 4 5 6 7 8 9 10");
     for (size_t i = 0; i < count; i++) {
         group_run(group, 3000 / count);
         disk_finishes_read(a, nth_tree_node(a, i), STORAGE_FOUND);
-        if (last_reply(a, 0) != NULL || was_said(a, "put k")) {
+        if (last_reply(a, 0) != NULL || was_said(a, "append write k")) {
             assert_true(i * (3000 / count) > 1000);
             break;
         }
@@ -327,9 +294,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_delta_has_only_what_the_write_touched),
         cmocka_unit_test(deltas_merge_in_any_order_and_repeatedly),
-        cmocka_unit_test(a_slow_replica_gets_every_optimistic_write),
-        cmocka_unit_test(a_proposal_goes_to_the_other_replica_if_the_first_is_silent),
-        cmocka_unit_test(a_rejected_proposal_is_rejected_again_after_the_replica_has_caught_up),
+        cmocka_unit_test(a_slow_replica_that_has_missed_a_write_gets_the_next),
         cmocka_unit_test(a_replica_that_keeps_missing_deltas_catches_up),
         cmocka_unit_test(a_read_waits_until_its_coordinator_has_caught_up),
         cmocka_unit_test(a_delta_that_is_on_its_way_needs_no_catch_up),

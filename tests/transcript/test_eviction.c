@@ -39,6 +39,7 @@ static void an_older_value_does_not_return(void **state) {
     (void)state;
     for (const char *reader = "AC"; *reader != '\0'; reader++) {
         struct group *group = cache_new(EVICT_ALLKEYS_LRU, ROOMY);
+        group_turns_sloppy(group);
         expect(group, 'A', "SET k old", "OK");
         without(group, 'C', "SET k new", "OK");
         group_evict_silently(group, "AB");
@@ -52,6 +53,7 @@ static void an_older_value_does_not_return(void **state) {
 static void a_new_collection_does_not_merge_with_an_evicted_one(void **state) {
     (void)state;
     struct group *group = cache_new(EVICT_ALLKEYS_LRU, ROOMY);
+    group_turns_sloppy(group);
     expect(group, 'A', "SADD k a b c", ":3");
     group_evict_silently(group, "AB");
     without(group, 'C', "SADD k d", ":1");
@@ -75,6 +77,7 @@ static void a_delta_does_not_bring_back_a_part(void **state) {
 static void a_delete_that_finds_nothing_completes_the_eviction(void **state) {
     (void)state;
     struct group *group = cache_new(EVICT_ALLKEYS_LRU, ROOMY);
+    group_turns_sloppy(group);
     expect(group, 'A', "SET k old", "OK");
     group_evict_silently(group, "A");
     without(group, 'C', "DEL k", ":0");

@@ -61,7 +61,7 @@ static void what_is_written_after_it_stays_though_the_clock_was_behind(void **st
 /* Its time is above the floor, and what its actor had added before is not. (Found by a seed.) */
 static void an_addition_beside_a_flush_counts_without_those_before(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     client(rig, "INCRBY k 40");
     answer(rig, 'B', "absent");
     disk_done(rig);
@@ -95,7 +95,7 @@ static void an_addition_beside_a_flush_counts_without_those_before(void **state)
 
 static void an_increment_that_waited_for_a_flush_sees_what_was_written_meanwhile(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     rig->attempt = 7;
     peer_questions(rig, 'B', QUESTION_FLUSH_ASK, 0);
     client(rig, "INCR k");
@@ -200,19 +200,20 @@ static void a_time_far_ahead_is_not_held_while_the_clocks_differ(void **state) {
 static void a_sessions_commands_stay_before_and_behind_it(void **state) {
     (void)state;
     struct rig *rig = rig_new((struct rig_options){0});
+    rig->holds_acks = true;
     client(rig, "SET k v");
     rig_forget(rig);
     client(rig, "FLUSHALL");
     client(rig, "GET k");
     says_nothing(rig);
-    disk_done(rig);
-    answer(rig, 'B', "stored");
-    says(rig, "client: OK", "B: flush ask", "C: flush ask");
+    rig->holds_acks = false;
+    peer_acks(rig, 'B');
+    says(rig, "disk: write k a1=v", "client: OK", "B: flush ask", "C: flush ask");
     both_say(rig, QUESTION_FLUSH_ASK, 400);
     both_say(rig, QUESTION_FLUSH_HOLD, 400);
     rig_forget(rig);
     both_say(rig, QUESTION_FLUSH_DO, 400);
-    says(rig, "client: OK", "B: read k");
+    says(rig, "client: OK", "client: (nil)");
     rig_free(rig);
 }
 

@@ -12,8 +12,8 @@ static struct rig *outside(void) {
     return rig;
 }
 
-/* A write with W=1 has no witnesses, so no inquiry settles a doubt about it (docs/internals/failover.md). */
-static struct rig *outside_without_witnesses(void) {
+/* A write with W=1 is not logged, so it cannot be sent again to settle a doubt. */
+static struct rig *outside_with_w_of_one(void) {
     struct rig *rig = rig_new((struct rig_options){.members = 4, .write_quorum = 1});
     rig_key(rig, "j", "BCD");
     return rig;
@@ -86,6 +86,7 @@ static void a_replica_forwards_writes_to_the_coordinator(void **state) {
 static void a_read_whose_target_is_lost_goes_to_another(void **state) {
     (void)state;
     struct rig *rig = outside();
+    pass_ms(rig, RELINK_MS);
     client(rig, "GET j");
     says(rig, "B: operation get j, hopped");
     peer_dies(rig, 'B');
@@ -100,6 +101,7 @@ static void a_read_whose_target_is_lost_goes_to_another(void **state) {
 static void a_read_whose_target_is_slow_goes_to_another_too(void **state) {
     (void)state;
     struct rig *rig = outside();
+    rig->options.is_sloppy = true;
     client(rig, "GET j");
     pass_ms(rig, 150);
     says(rig, "B: operation get j, hopped", "C: operation get j, hopped");
@@ -110,20 +112,15 @@ static void a_read_whose_target_is_slow_goes_to_another_too(void **state) {
     rig_free(rig);
 }
 
-/* A SET that says the same again does no harm, once the first try can have no more effect: it is good for 250 ms at its
- * coordinator. */
-static void a_set_whose_target_is_lost_is_tried_again_later(void **state) {
+/* The second copy has the same id, so the write takes effect once (routing/resending.h). */
+static void a_set_whose_target_is_lost_is_sent_again(void **state) {
     (void)state;
     struct rig *rig = outside();
     client(rig, "SET j v");
     says(rig, "B: operation set j v, hopped");
     peer_dies(rig, 'B');
-    says_nothing(rig);
-    pass_ms(rig, 349);
-    says_nothing(rig);
-    pass_ms(rig, 1);
     says(rig, "C: operation set j v, hopped");
-    answer(rig, 'C', "done");
+    answer(rig, 'C', "logged done");
     says(rig, "client: OK");
     rig_free(rig);
 }
@@ -136,14 +133,14 @@ static void a_set_that_ran_out_of_owners_is_in_doubt(void **state) {
     says(rig, "B: operation set j v, hopped");
     peer_dies(rig, 'C');
     peer_dies(rig, 'B');
-    pass_ms(rig, 1000);
+    pass_ms(rig, DEADLINES_MOST * 1000);
     says(rig, "client: -INDOUBT...");
     rig_free(rig);
 }
 
 static void a_conditional_write_whose_target_is_lost_is_in_doubt(void **state) {
     (void)state;
-    struct rig *rig = outside_without_witnesses();
+    struct rig *rig = outside_with_w_of_one();
     client(rig, "SET j v NX");
     says(rig, "B: operation setnx j v, hopped");
     peer_dies(rig, 'B');
@@ -161,7 +158,7 @@ static void so_are_a_delete_a_put_with_a_context_and_an_expire(void **state) {
         {"SET j v GET", "B: operation set j v, hopped"},
     };
     for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++) {
-        struct rig *rig = outside_without_witnesses();
+        struct rig *rig = outside_with_w_of_one();
         client(rig, "%s", commands[i][0]);
         says(rig, commands[i][1]);
         peer_dies(rig, 'B');
@@ -173,7 +170,7 @@ static void so_are_a_delete_a_put_with_a_context_and_an_expire(void **state) {
 /* What it asked for may be done as long as the target's time is not over: no end is told before. */
 static void a_conditional_write_whose_target_falls_silent_ends_with_its_time(void **state) {
     (void)state;
-    struct rig *rig = outside_without_witnesses();
+    struct rig *rig = outside_with_w_of_one();
     client_of(rig, 0, "DEL j");
     says(rig, "B: operation del j, hopped");
     rig->is_silent[1] = true;
@@ -232,30 +229,9 @@ static void a_set_does_not_wait_for_other_forwarded_writes(void **state) {
     rig_free(rig);
 }
 
-/* Else the second would come over what the client writes next. */
-static void a_set_that_two_were_asked_for_is_done_when_both_have_answered(void **state) {
-    (void)state;
-    struct rig *rig = outside();
-    client(rig, "SET j v");
-    pass_ms(rig, 400);
-    rig_forget(rig);
-    answer_nth(rig, 'B', 0, "done");
-    says_nothing(rig);
-    answer(rig, 'C', "done");
-    says(rig, "client: OK");
-    client(rig, "SET j w");
-    pass_ms(rig, 400);
-    rig_forget(rig);
-    answer(rig, 'B', "done");
-    says_nothing(rig);
-    pass_ms(rig, 400); /* the other has no more time for it */
-    says(rig, "client: OK");
-    rig_free(rig);
-}
-
 static void a_conditional_write_waits_for_its_one_target(void **state) {
     (void)state;
-    struct rig *rig = outside_without_witnesses();
+    struct rig *rig = outside_with_w_of_one();
     client(rig, "SET j v NX");
     rig_forget(rig);
     pass_ms(rig, 999);
@@ -268,6 +244,7 @@ static void a_conditional_write_waits_for_its_one_target(void **state) {
 static void with_no_owner_in_reach_nothing_was_done(void **state) {
     (void)state;
     struct rig *rig = outside();
+    pass_ms(rig, RELINK_MS);
     peer_dies(rig, 'B');
     peer_dies(rig, 'C');
     peer_dies(rig, 'D');
@@ -295,13 +272,14 @@ static void a_target_that_cannot_take_part_is_passed_over(void **state) {
 static void when_all_decline_this_node_stands_in(void **state) {
     (void)state;
     struct rig *rig = outside();
+    rig->agrees_with_reads = true;
+    rig->options.is_sloppy = true;
     client(rig, "SET j v");
     answer(rig, 'B', "noreplicas");
     answer(rig, 'C', "noreplicas");
     rig_forget(rig);
     answer(rig, 'D', "noreplicas");
-    says(rig, "disk: write j a1=v for B", "B: put j a1=v, name what you keep", "C: put j a1=v, name what you keep",
-         "D: put j a1=v, name what you keep");
+    says(rig, "disk: write j a1=v for B", "B: put j a1=v", "C: put j a1=v", "D: put j a1=v");
     disk_done(rig);
     answer(rig, 'B', "stored");
     answer(rig, 'C', "stored");
@@ -312,6 +290,7 @@ static void when_all_decline_this_node_stands_in(void **state) {
 static void the_time_limit_of_a_stand_in_counts_from_the_first_try(void **state) {
     (void)state;
     struct rig *rig = outside();
+    rig->options.is_sloppy = true;
     client(rig, "SET j v NX");
     const struct instant began = shard_now(rig->shard);
     pass_ms(rig, 100);
@@ -324,21 +303,26 @@ static void the_time_limit_of_a_stand_in_counts_from_the_first_try(void **state)
     rig_free(rig);
 }
 
-/* The first try may have landed, but can have no more effect once its time is over: then a fallback tries once more,
- * and what it says is the answer, unless it did nothing. */
+/* The first tries may have landed, but can have no more effect once their time is over. A fallback then tries once
+ * more, if another node agrees that there is no majority. */
 static void with_no_owner_left_a_set_is_tried_once_more_by_a_fallback(void **state) {
     (void)state;
     struct rig *rig = rig_new((struct rig_options){.members = 5});
     rig_key(rig, "j", "BCD");
+    rig->agrees_with_reads = true;
+    pass_ms(rig, RELINK_MS);
     client(rig, "SET j v");
-    rig_forget(rig);
     peer_dies(rig, 'B');
     peer_dies(rig, 'C');
     peer_dies(rig, 'D');
-    pass_ms(rig, 349);
+    rig_forget(rig);
+    pass_ms(rig, 999);
     says_nothing(rig);
+    pass_ms(rig, 5);
+    says(rig, "E: operation inspect j, hopped");
+    answer(rig, 'E', "done");
     pass_ms(rig, 1);
-    says(rig, "disk: write j a1=v for B", "E: hint j a1=v, for C, name what you keep");
+    says(rig, "disk: write j a1=v for B", "E: hint j a1=v, for C");
     disk_done(rig);
     answer(rig, 'E', "stored");
     says(rig, "client: OK");
@@ -351,31 +335,20 @@ static void a_decline_after_a_lost_try_is_no_certainty(void **state) {
     struct rig *rig = outside();
     client(rig, "SET j v");
     peer_dies(rig, 'B');
-    pass_ms(rig, 350);
+
     says(rig, "B: operation set j v, hopped", "C: operation set j v, hopped");
     answer(rig, 'C', "noreplicas");
     says(rig, "D: operation set j v, hopped");
     answer(rig, 'D', "busy");
-    says(rig, "client: -INDOUBT...");
-    rig_free(rig);
-}
-
-static void a_late_decline_of_the_first_try_leaves_it_to_the_second(void **state) {
-    (void)state;
-    struct rig *rig = outside();
-    client(rig, "SET j v");
-    pass_ms(rig, 350);
-    says(rig, "B: operation set j v, hopped", "C: operation set j v, hopped");
-    answer(rig, 'B', "noreplicas");
-    says_nothing(rig); /* C may be doing it */
-    answer(rig, 'C', "done");
-    says(rig, "client: OK");
+    says_nothing(rig);
+    pass_ms(rig, DEADLINES_MOST * 1000);
+    assert_memory_equal(last_reply(rig, 0), "-INDOUBT", 8);
     rig_free(rig);
 }
 
 static void a_doubt_is_handed_on(void **state) {
     (void)state;
-    struct rig *rig = outside_without_witnesses();
+    struct rig *rig = outside_with_w_of_one();
     client(rig, "SET j v NX");
     rig_forget(rig);
     answer(rig, 'B', "indoubt");
@@ -385,7 +358,7 @@ static void a_doubt_is_handed_on(void **state) {
 
 static void a_late_result_is_dropped(void **state) {
     (void)state;
-    struct rig *rig = outside_without_witnesses();
+    struct rig *rig = outside_with_w_of_one();
     client(rig, "SET j v NX");
     pass_ms(rig, 1000);
     rig_forget(rig);
@@ -398,7 +371,8 @@ static void a_late_result_is_dropped(void **state) {
 
 static void a_slow_one_tells_where_its_time_went(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){.members = 4, .slow_ms = 5});
+    struct rig *rig = rig_new_sloppy((struct rig_options){.members = 4, .slow_ms = 5});
+    rig->agrees_with_reads = true;
     peer_operates(rig, 'D', true, "set k v");
     disk_done(rig);
     rig_forget(rig);
@@ -410,7 +384,7 @@ static void a_slow_one_tells_where_its_time_went(void **state) {
 
 static void what_lies_in_memory_took_no_time(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){.members = 4, .slow_ms = 5});
+    struct rig *rig = rig_new_sloppy((struct rig_options){.members = 4, .slow_ms = 5});
     pass_ms(rig, 2000);
     rig_forget(rig);
     disk_holds(rig, "k", "b1=x");
@@ -428,13 +402,8 @@ static void a_hopped_operation_is_coordinated_here(void **state) {
     (void)state;
     struct rig *rig = rig_new((struct rig_options){.members = 4});
     peer_operates(rig, 'D', true, "set k v");
-    says(rig, "disk: write k a1=v", "B: put k a1=v, name what you keep", "C: put k a1=v, name what you keep");
-    disk_done(rig);
-    answer(rig, 'B', "stored");
-    says(rig, "D: result done");
+    says(rig, "disk: write k a1=v", "D: result done");
     peer_operates(rig, 'D', true, "get k");
-    says(rig, "B: read k");
-    answer(rig, 'B', "same");
     says(rig, "D: result done a1=v");
     rig_free(rig);
 }
@@ -447,7 +416,7 @@ static void what_a_peer_says_in_a_long_step_makes_none_of_its_operations_old(voi
     peer_pings(rig, 'D');
     rig->step_ms = 0;
     peer_operates(rig, 'D', true, "set k v");
-    says(rig, "disk: write k a1=v", "B: put k a1=v, name what you keep", "C: put k a1=v, name what you keep");
+    says(rig, "disk: write k a1=v", "D: result done");
     rig_free(rig);
 }
 
@@ -465,24 +434,26 @@ static void a_hopped_operation_is_not_forwarded_again(void **state) {
 
 static void a_hopped_conditional_write_stays_though_the_first_owner_is_another(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){.members = 4});
+    struct rig *rig = rig_new_sloppy((struct rig_options){.members = 4});
     rig_key(rig, "i", "BAC");
     peer_operates(rig, 'D', true, "setnx i v");
     says(rig, "B: read i");
     answer(rig, 'B', "absent");
-    says(rig, "disk: write i a1=v", "B: put i a1=v, name what you keep", "C: put i a1=v, name what you keep");
+    says(rig, "disk: write i a1=v", "B: put i a1=v", "C: put i a1=v");
     rig_free(rig);
 }
 
 static void a_result_goes_nowhere_when_its_asker_is_gone(void **state) {
     (void)state;
     struct rig *rig = rig_new((struct rig_options){.members = 4});
+    client(rig, "GET k"); /* makes A the leader */
+    rig->holds_acks = true;
     peer_operates(rig, 'D', true, "set k v");
     peer_dies(rig, 'D');
     rig_forget(rig);
-    disk_done(rig);
-    answer(rig, 'B', "stored");
-    says_nothing(rig);
+    rig->holds_acks = false;
+    peer_acks(rig, 'B');
+    says(rig, "disk: write k a1=v");
     rig_free(rig);
 }
 
@@ -501,7 +472,8 @@ static void an_inspection_shows_one_replica_s_own_record(void **state) {
 /* Its hint goes home to the owner for which it stands, and is deleted then: beside that owner's copy it is none. */
 static void a_fallback_for_an_owner_in_reach_is_no_copy_beside_it(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){.members = 4});
+    struct rig *rig = rig_new_sloppy((struct rig_options){.members = 4});
+    rig->agrees_with_reads = true;
     rig_key(rig, "j", "BCD");
     client(rig, "SET j v");
     answer(rig, 'B', "noreplicas");
@@ -540,14 +512,14 @@ static void who_was_suspended_is_served_again(void **state) {
     peer_answers_pings(rig, 'B');
     rig_forget(rig);
     peer_operates(rig, 'B', true, "set k v");
-    says(rig, "disk: write k a1=v", "B: put k a1=v, name what you keep", "C: put k a1=v, name what you keep");
+    says(rig, "disk: write k a1=v", "B: result done");
     rig_free(rig);
 }
 
 /* A has been away, and of the four others D is the first to be linked again. */
 static struct rig *back_with_one_link(struct rig_options options) {
     options.members = 5;
-    struct rig *rig = rig_new(options);
+    struct rig *rig = rig_new_sloppy(options);
     for (char peer = 'B'; peer <= 'E'; peer++) {
         peer_dies(rig, peer);
     }
@@ -561,6 +533,7 @@ static struct rig *back_with_one_link(struct rig_options options) {
 static void an_owner_whose_links_are_coming_up_leaves_it_to_the_others(void **state) {
     (void)state;
     struct rig *rig = back_with_one_link((struct rig_options){0});
+    rig->agrees_with_reads = true;
     peer_operates(rig, 'D', true, "set k v");
     says(rig, "D: result noreplicas");
     peer_operates(rig, 'D', true, "get k");
@@ -570,7 +543,7 @@ static void an_owner_whose_links_are_coming_up_leaves_it_to_the_others(void **st
     peer_returns(rig, 'B');
     rig_forget(rig);
     peer_operates(rig, 'D', true, "set k v");
-    says(rig, "disk: write k a1=v", "B: put k a1=v, name what you keep", "D: hint k a1=v, for C, name what you keep");
+    says(rig, "disk: write k a1=v", "B: put k a1=v", "D: hint k a1=v, for C");
     rig_free(rig);
 }
 
@@ -591,18 +564,20 @@ static void a_replica_that_is_catching_up_needs_one_more_link_to_read(void **sta
 static void owners_that_stay_away_are_done_without(void **state) {
     (void)state;
     struct rig *rig = back_with_one_link((struct rig_options){0});
+    rig->agrees_with_reads = true;
     pass_ms(rig, RELINK_MS);
     rig_forget(rig);
     peer_operates(rig, 'D', true, "set k v");
-    says(rig, "disk: write k a1=v", "D: hint k a1=v, for B, name what you keep");
+    says(rig, "disk: write k a1=v", "D: hint k a1=v, for B");
     rig_free(rig);
 }
 
 static void quorums_of_one_need_no_other_link(void **state) {
     (void)state;
     struct rig *rig = back_with_one_link((struct rig_options){.read_quorum = 1, .write_quorum = 1});
+    rig->agrees_with_reads = true;
     peer_operates(rig, 'D', true, "set k v");
-    says(rig, "disk: write k a1=v", "D: hint k a1=v, for B, name what you keep");
+    says(rig, "disk: write k a1=v", "D: hint k a1=v, for B");
     rig_free(rig);
 }
 
@@ -632,10 +607,41 @@ static void of_five_owners_the_fourth_is_asked_too(void **state) {
     rig_free(rig);
 }
 
+/* One opinion is not enough, because a node that has just woken would write past a healthy leader. */
+static void a_write_becomes_sloppy_when_two_nodes_find_no_majority(void **state) {
+    (void)state;
+    struct rig *rig = outside();
+    pass_ms(rig, RELINK_MS);
+    peer_dies(rig, 'C');
+    peer_dies(rig, 'D');
+    rig_forget(rig);
+    client(rig, "SET j v");
+    says(rig, "B: operation set j v, hopped");
+    answer(rig, 'B', "noreplicas, no majority");
+    says(rig, "B: operation set j v, without a majority, hopped");
+    answer(rig, 'B', "done");
+    says(rig, "client: OK");
+    rig_free(rig);
+}
+
+static void a_write_stays_with_the_log_while_its_own_node_reaches_a_majority(void **state) {
+    (void)state;
+    struct rig *rig = outside();
+    pass_ms(rig, RELINK_MS);
+    client(rig, "SET j v");
+    rig_forget(rig);
+    answer(rig, 'B', "noreplicas, no majority");
+    says(rig, "C: operation set j v, hopped");
+    answer(rig, 'C', "noreplicas, no vote");
+    says(rig, "D: operation set j v, hopped");
+    answer(rig, 'D', "noreplicas, no vote"); /* that leaves one voter */
+    says(rig, "B: operation set j v, without a majority, hopped");
+    rig_free(rig);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(who_was_suspended_is_served_again),
-        cmocka_unit_test(a_set_that_two_were_asked_for_is_done_when_both_have_answered),
         cmocka_unit_test(a_read_goes_to_the_fastest_owner),
         cmocka_unit_test(an_unreadable_operation_is_refused),
         cmocka_unit_test(a_write_goes_to_the_coordinator),
@@ -643,7 +649,7 @@ int main(void) {
         cmocka_unit_test(a_replica_forwards_writes_to_the_coordinator),
         cmocka_unit_test(a_read_whose_target_is_lost_goes_to_another),
         cmocka_unit_test(a_read_whose_target_is_slow_goes_to_another_too),
-        cmocka_unit_test(a_set_whose_target_is_lost_is_tried_again_later),
+        cmocka_unit_test(a_set_whose_target_is_lost_is_sent_again),
         cmocka_unit_test(a_set_that_ran_out_of_owners_is_in_doubt),
         cmocka_unit_test(a_conditional_write_whose_target_is_lost_is_in_doubt),
         cmocka_unit_test(so_are_a_delete_a_put_with_a_context_and_an_expire),
@@ -658,7 +664,6 @@ int main(void) {
         cmocka_unit_test(the_time_limit_of_a_stand_in_counts_from_the_first_try),
         cmocka_unit_test(with_no_owner_left_a_set_is_tried_once_more_by_a_fallback),
         cmocka_unit_test(a_decline_after_a_lost_try_is_no_certainty),
-        cmocka_unit_test(a_late_decline_of_the_first_try_leaves_it_to_the_second),
         cmocka_unit_test(a_doubt_is_handed_on),
         cmocka_unit_test(a_late_result_is_dropped),
         cmocka_unit_test(a_slow_one_tells_where_its_time_went),
@@ -677,6 +682,8 @@ int main(void) {
         cmocka_unit_test(an_owner_that_was_never_alone_serves_who_comes_back),
         cmocka_unit_test(of_five_owners_the_fourth_is_asked_too),
         cmocka_unit_test(a_replica_that_is_catching_up_needs_one_more_link_to_read),
+        cmocka_unit_test(a_write_becomes_sloppy_when_two_nodes_find_no_majority),
+        cmocka_unit_test(a_write_stays_with_the_log_while_its_own_node_reaches_a_majority),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -17,15 +17,14 @@ static void a_set_replaces_a_large_value_unread(void **state) {
     (void)state;
     struct rig *rig = rig_with_large();
     client(rig, "SET k v");
-    says(rig, "disk: write k a1=v over b1", "B: put k a1=v over b1, name what you keep",
-         "C: put k a1=v over b1, name what you keep");
+    says(rig, "disk: write k a1=v over b1", "client: OK");
     rig_free(rig);
 }
 
 static void so_does_another_owners_put_that_has_seen_it(void **state) {
     (void)state;
     struct rig *rig = rig_with_large();
-    peer_puts(rig, 'B', "k", "b2=y*6000", PUT_NAME_KEPT);
+    peer_puts(rig, 'B', "k", "b2=y*6000", 0);
     says(rig, "disk: write k b2=y*6000");
     disk_done(rig);
     says(rig, "B: stored");
@@ -35,12 +34,12 @@ static void so_does_another_owners_put_that_has_seen_it(void **state) {
 static void a_put_beside_it_needs_its_bytes(void **state) {
     (void)state;
     struct rig *rig = rig_with_large();
-    peer_puts(rig, 'C', "k", "c1=y", PUT_NAME_KEPT);
+    peer_puts(rig, 'C', "k", "c1=y", 0);
     says(rig, "disk: read k");
     disk_found(rig, "k");
     says(rig, "disk: write k b1=x*5000 & c1=y");
     disk_done(rig);
-    says(rig, "C: stored, keeps b1 c1");
+    says(rig, "C: stored");
     rig_free(rig);
 }
 
@@ -57,6 +56,7 @@ static void it_is_compared_unread(void **state) {
 static void who_wants_its_bytes_reads_them(void **state) {
     (void)state;
     struct rig *rig = rig_with_large();
+    rig->options.is_sloppy = true;
     client(rig, "GET k");
     says(rig, "disk: read k");
     client_of(rig, 1, "APPEND k z");

@@ -4,7 +4,7 @@
 
 /* The shard is A's, or another's; h is owned by A, B, C, and its fallbacks are D and E. */
 static struct rig *rig_of_five(char self) {
-    struct rig *rig = rig_new((struct rig_options){.members = 5, .self = (uint32_t)(self - 'A')});
+    struct rig *rig = rig_new_sloppy((struct rig_options){.members = 5, .self = (uint32_t)(self - 'A')});
     rig_key(rig, "h", "ABCDE");
     return rig;
 }
@@ -12,12 +12,14 @@ static struct rig *rig_of_five(char self) {
 static void a_fallback_stands_in_for_each_missing_owner(void **state) {
     (void)state;
     struct rig *rig = rig_of_five('A');
+    rig->agrees_with_reads = true;
     peer_dies(rig, 'B');
     client(rig, "SET h v");
-    says(rig, "disk: write h a1=v", "C: put h a1=v, name what you keep", "D: hint h a1=v, for B, name what you keep");
+    says(rig, "disk: write h a1=v", "C: put h a1=v", "D: hint h a1=v, for B");
     disk_done(rig);
     answer(rig, 'D', "stored");
-    says_nothing(rig); /* two copies are durable, but C may still name what it keeps */
+
+    says_nothing(rig); /* a hint does not count in place of a replica that may still answer */
     answer(rig, 'C', "stored");
     says(rig, "client: OK");
     rig_free(rig);
@@ -26,11 +28,11 @@ static void a_fallback_stands_in_for_each_missing_owner(void **state) {
 static void fallbacks_alone_make_a_quorum_with_the_coordinator(void **state) {
     (void)state;
     struct rig *rig = rig_of_five('A');
+    rig->agrees_with_reads = true;
     peer_dies(rig, 'B');
     peer_dies(rig, 'C');
     client(rig, "SET h v");
-    says(rig, "disk: write h a1=v", "D: hint h a1=v, for B, name what you keep",
-         "E: hint h a1=v, for C, name what you keep");
+    says(rig, "disk: write h a1=v", "D: hint h a1=v, for B", "E: hint h a1=v, for C");
     disk_done(rig);
     answer(rig, 'E', "stored");
     says(rig, "client: OK");
@@ -40,13 +42,14 @@ static void fallbacks_alone_make_a_quorum_with_the_coordinator(void **state) {
 static void an_owner_lost_in_the_middle_is_replaced(void **state) {
     (void)state;
     struct rig *rig = rig_of_five('A');
+    rig->agrees_with_reads = true;
     client(rig, "SET h v");
     disk_done(rig);
     rig_forget(rig);
     peer_dies(rig, 'B');
-    says(rig, "D: hint h a1=v, for B, name what you keep");
+    says(rig, "D: hint h a1=v, for B");
     peer_dies(rig, 'C');
-    says(rig, "E: hint h a1=v, for C, name what you keep");
+    says(rig, "E: hint h a1=v, for C");
     answer(rig, 'D', "stored");
     says(rig, "client: OK");
     rig_free(rig);
@@ -55,12 +58,13 @@ static void an_owner_lost_in_the_middle_is_replaced(void **state) {
 static void a_fallback_without_room_is_followed_by_the_next(void **state) {
     (void)state;
     struct rig *rig = rig_of_five('A');
+    rig->agrees_with_reads = true;
     peer_dies(rig, 'B');
     client(rig, "SET h v");
     disk_done(rig);
     rig_forget(rig);
     answer(rig, 'D', "failed");
-    says(rig, "E: hint h a1=v, for B, name what you keep");
+    says(rig, "E: hint h a1=v, for B");
     rig_free(rig);
 }
 
@@ -68,6 +72,7 @@ static void a_fallback_without_room_is_followed_by_the_next(void **state) {
 static void what_lacks_the_stamp_is_not_sent_for_it(void **state) {
     (void)state;
     struct rig *rig = rig_of_five('A');
+    rig->agrees_with_reads = true;
     client(rig, "SET h v");
     disk_done(rig);
     rig_forget(rig);
@@ -93,11 +98,12 @@ static void a_strict_quorum_counts_owners_alone(void **state) {
 static void a_node_that_owns_nothing_coordinates_when_no_owner_can(void **state) {
     (void)state;
     struct rig *rig = rig_of_five('D');
+    rig->agrees_with_reads = true;
     peer_dies(rig, 'A');
     peer_dies(rig, 'B');
     peer_dies(rig, 'C');
     client(rig, "SET h v");
-    says(rig, "disk: write h a1=v for A", "E: hint h a1=v, for B, name what you keep");
+    says(rig, "disk: write h a1=v for A", "E: hint h a1=v, for B");
     disk_done(rig);
     answer(rig, 'E', "stored");
     says(rig, "client: OK");
@@ -281,8 +287,8 @@ static void a_delete_goes_on_without_r(void **state) {
     says(rig, "D: read h", "E: read h");
     answer(rig, 'D', "absent, uninformed");
     answer(rig, 'E', "absent, uninformed");
-    says(rig, "disk: write h a1=(deleted) over b1", "D: hint h a1=(deleted) over b1, for B, name what you keep",
-         "E: hint h a1=(deleted) over b1, for C, name what you keep");
+    says(rig, "disk: write h a1=(deleted) over b1", "D: hint h a1=(deleted) over b1, for B",
+         "E: hint h a1=(deleted) over b1, for C");
     disk_done(rig);
     answer(rig, 'D', "stored");
     says(rig, "client: :1");

@@ -5,50 +5,54 @@
 
 static void the_copy_beyond_w_leaves_a_moment_later(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){.heeds_later = true});
+    struct rig *rig = rig_new_sloppy((struct rig_options){.heeds_later = true});
+    rig->agrees_with_reads = true;
     client(rig, "SET k v");
-    says(rig, "disk: write k a1=v", "B: put k a1=v, name what you keep");
+    says(rig, "disk: write k a1=v", "B: put k a1=v");
     disk_done(rig);
     answer(rig, 'B', "stored");
     says(rig, "client: OK");
     pass_ms(rig, LATER_MS);
-    says(rig, "C: put k a1=v, name what you keep");
+    says(rig, "C: put k a1=v");
     rig_free(rig);
 }
 
 static void it_stays_in_front_of_what_comes_next(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){.heeds_later = true});
+    struct rig *rig = rig_new_sloppy((struct rig_options){.heeds_later = true});
+    rig->agrees_with_reads = true;
     client(rig, "SET k v");
     rig_forget(rig);
     peer_reads(rig, 'C', "k", "absent");
-    says(rig, "C: put k a1=v, name what you keep", "C: object a1=v");
+    says(rig, "C: put k a1=v", "C: object a1=v");
     rig_free(rig);
 }
 
 static void all_leave_at_once_where_w_is_all(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){.heeds_later = true, .write_quorum = 3});
+    struct rig *rig = rig_new_sloppy((struct rig_options){.heeds_later = true, .write_quorum = 3});
+    rig->agrees_with_reads = true;
     client(rig, "SET k v");
-    says(rig, "disk: write k a1=v", "B: put k a1=v, name what you keep", "C: put k a1=v, name what you keep");
+    says(rig, "disk: write k a1=v", "B: put k a1=v", "C: put k a1=v");
     rig_free(rig);
 }
 
 /* An owner that is out of reach may leave no other to spare. */
 static void all_leave_at_once_where_one_is_missing(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){.heeds_later = true, .members = 4});
+    struct rig *rig = rig_new_sloppy((struct rig_options){.heeds_later = true, .members = 4});
+    rig->agrees_with_reads = true;
     peer_dies(rig, 'B');
     rig_forget(rig);
     client(rig, "SET k v");
-    says(rig, "disk: write k a1=v", "C: put k a1=v, name what you keep", "D: hint k a1=v, for B, name what you keep");
+    says(rig, "disk: write k a1=v", "C: put k a1=v", "D: hint k a1=v, for B");
     rig_free(rig);
 }
 
 /* Whoever sent that copy has what it waits for. */
 static void so_does_the_answer_to_that_copy(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){.heeds_later = true});
+    struct rig *rig = rig_new_sloppy((struct rig_options){.heeds_later = true});
     peer_puts(rig, 'B', "k", "b1=v", PUT_PATIENT);
     says(rig, "disk: write k b1=v");
     disk_done(rig);

@@ -29,10 +29,7 @@ static void nothing_new_is_asked_of_one_that_leaves(void **state) {
     peer_says(rig, 'B', false, MESSAGE_LEAVING);
     assert_int_equal(lanes_reachable_members(rig->shard), 3);
     client(rig, "SET k v"); /* A, B and C own it: D stands in */
-    says(rig, "disk: write k a1=v", "C: put k a1=v, name what you keep", "D: hint k a1=v, for B, name what you keep");
-    disk_done(rig);
-    answer(rig, 'C', "stored");
-    says(rig, "client: OK");
+    says(rig, "disk: write k a1=v", "D: hint k a1=v, for B", "client: OK");
     client(rig, "GET j");
     says(rig, "C: operation get j, hopped");
     rig_free(rig);
@@ -40,12 +37,12 @@ static void nothing_new_is_asked_of_one_that_leaves(void **state) {
 
 static void its_answers_still_count(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){.members = 4});
+    struct rig *rig = rig_new_sloppy((struct rig_options){.members = 4});
+    rig->agrees_with_reads = true;
     rig_key(rig, "j", "BCD");
     client_of(rig, 0, "SET j v");
     client_of(rig, 1, "SET k v");
-    says(rig, "B: operation set j v, hopped", "disk: write k a1=v", "B: put k a1=v, name what you keep",
-         "C: put k a1=v, name what you keep");
+    says(rig, "B: operation set j v, hopped", "disk: write k a1=v", "B: put k a1=v", "C: put k a1=v");
     peer_says(rig, 'B', false, MESSAGE_LEAVING);
     says_nothing(rig); /* nobody is asked instead */
     disk_done(rig);
@@ -91,7 +88,8 @@ static void its_next_process_is_asked_again(void **state) {
 
 static void a_node_has_left_when_every_link_has_heard_it_and_all_is_answered(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){.members = 2});
+    struct rig *rig = rig_new_sloppy((struct rig_options){.members = 2});
+    rig->agrees_with_reads = true;
     rig_key(rig, "j", "AB");
     client(rig, "SET k v");
     peer_puts(rig, 'B', "j", "b1=x", 0);
@@ -150,11 +148,12 @@ static void a_silent_peer_is_not_waited_for(void **state) {
 
 static void a_request_that_comes_all_the_same_is_served(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
+    rig->agrees_with_reads = true;
     leave(rig);
     rig_forget(rig);
     peer_operates(rig, 'B', true, "set k v");
-    says(rig, "disk: write k a1=v", "B: put k a1=v, name what you keep", "C: put k a1=v, name what you keep");
+    says(rig, "disk: write k a1=v", "B: put k a1=v", "C: put k a1=v");
     assert_false(shard_has_left(rig->shard));
     rig_free(rig);
 }

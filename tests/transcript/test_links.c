@@ -398,7 +398,8 @@ static void requests_of_a_replaced_link_are_not_answered_on_the_new_one(void **s
 
 static void a_silent_peer_is_out_of_reach_until_it_is_heard(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){.members = 2});
+    struct rig *rig = rig_new_sloppy((struct rig_options){.members = 2});
+    rig->agrees_with_reads = true;
     pass_ms(rig, 1000);
     rig->shows_links = true;
     rig->is_silent[1] = true;
@@ -414,10 +415,11 @@ static void a_silent_peer_is_out_of_reach_until_it_is_heard(void **state) {
     pass_ms(rig, 1000);
     assert_in_range(rig->pings[1] - pings, 16, 22); /* both links: pings, and nothing else */
     says_nothing(rig);
+    rig->is_silent[1] = false;
     peer_pings(rig, 'B');
     says(rig, "heard B", "heard B");
     client(rig, "SET k v");
-    says(rig, "disk: write k a1=v", "B: put k a1=v, name what you keep");
+    says(rig, "disk: write k a1=v", "B: put k a1=v");
     rig_free(rig);
 }
 
@@ -458,7 +460,7 @@ static void after_a_pause_of_our_own_nobody_is_silent(void **state) {
 
 static void requests_under_way_give_a_silent_peer_up(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     pass_ms(rig, 100);
     rig->is_silent[1] = true;
     client(rig, "GET k");
@@ -490,11 +492,11 @@ static void a_peer_that_stays_silent_is_dialed_again(void **state) {
 /* What was asked on one link is not lost with another: of large messages, or of another shard of the peer. */
 static void requests_survive_the_loss_of_another_link(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){.peer_shard_count = 2});
+    struct rig *rig = rig_new_sloppy((struct rig_options){.peer_shard_count = 2});
     rig_key_of_peer_shard(rig, "j", "ABC", 0);
     peer_dies(rig, 'C');
-    client(rig, "SET j v");
-    says(rig, "disk: write j a1=v", "B: put j a1=v, name what you keep");
+    client_writes(rig, 0, "SET j v");
+    says(rig, "disk: write j a1=v", "B: put j a1=v");
     disk_done(rig);
     rig->is_away[1] = true;
     link_breaks(rig, rig_link(rig, 'B', 0, true));
@@ -556,13 +558,15 @@ static void a_message_that_comes_in_pieces_is_a_sign_of_life(void **state) {
 
 static void large_messages_go_by_the_bulk_link(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
+    rig->agrees_with_reads = true;
     client(rig, "SET k x*65000");
-    says(rig, "disk: write k a1=x*65000", "B: put k a1=x*65000, name what you keep",
-         "C: put k a1=x*65000, name what you keep");
+    says(rig, "disk: write k a1=x*65000", "B: put k a1=x*65000", "C: put k a1=x*65000");
+    answer(rig, 'B', "stored");
+    answer(rig, 'C', "stored");
+    says(rig, "client: OK");
     client_of(rig, 1, "SET k x*70000");
-    says(rig, "disk: write k a2=x*70000", "B bulk: put k a2=x*70000, name what you keep",
-         "C bulk: put k a2=x*70000, name what you keep");
+    says(rig, "disk: write k a2=x*70000", "B bulk: put k a2=x*70000", "C bulk: put k a2=x*70000");
     peer_reads_whole(rig, 'B', "k");
     says(rig, "B bulk: object a2=x*70000");
     rig_free(rig);
@@ -570,10 +574,10 @@ static void large_messages_go_by_the_bulk_link(void **state) {
 
 static void objects_longer_than_a_frame_come_in_pieces(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
+    rig->agrees_with_reads = true;
     client(rig, "SET k x*3000000");
-    says(rig, "disk: write k a1=x*3000000", "B bulk: put k a1=x*3000000, name what you keep",
-         "C bulk: put k a1=x*3000000, name what you keep");
+    says(rig, "disk: write k a1=x*3000000", "B bulk: put k a1=x*3000000", "C bulk: put k a1=x*3000000");
     disk_done(rig);
     answer(rig, 'B', "stored");
     says(rig, "client: OK");
@@ -582,12 +586,12 @@ static void objects_longer_than_a_frame_come_in_pieces(void **state) {
 
 static void without_a_bulk_link_large_messages_go_by_the_small_one(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
+    rig->agrees_with_reads = true;
     rig->is_away[1] = true;
     link_breaks(rig, rig_link(rig, 'B', 0, true));
     client(rig, "SET k x*70000");
-    says(rig, "disk: write k a1=x*70000", "B: put k a1=x*70000, name what you keep",
-         "C bulk: put k a1=x*70000, name what you keep");
+    says(rig, "disk: write k a1=x*70000", "B: put k a1=x*70000", "C bulk: put k a1=x*70000");
     rig_free(rig);
 }
 
@@ -611,13 +615,14 @@ static void a_peer_with_more_shards_is_dialed_at_each_of_them(void **state) {
 
 static void requests_go_to_the_peer_s_shard_that_owns_the_partition(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){.members = 2, .peer_shard_count = 2});
+    struct rig *rig = rig_new_sloppy((struct rig_options){.members = 2, .peer_shard_count = 2});
+    rig->agrees_with_reads = true;
     rig_key_of_peer_shard(rig, "even", "AB", 0);
     rig_key_of_peer_shard(rig, "odd", "AB", 1);
     client(rig, "SET even v");
-    says(rig, "disk: write even a1=v", "B: put even a1=v, name what you keep");
+    says(rig, "disk: write even a1=v", "B: put even a1=v");
     client(rig, "SET odd w");
-    says(rig, "disk: write odd aa1=w", "B/1: put odd aa1=w, name what you keep");
+    says(rig, "disk: write odd aa1=w", "B/1: put odd aa1=w");
     rig_free(rig);
 }
 

@@ -20,7 +20,7 @@ static struct rig *with_known_trees(struct rig_options options) {
 
 static void set(struct rig *rig, const char *request) {
     client(rig, "%s", request);
-    answer(rig, 'B', "stored");
+    assert_string_equal(last_reply(rig, 0), "OK");
     rig_forget(rig);
 }
 
@@ -50,8 +50,7 @@ static void a_count_follows_every_write(void **state) {
     client(rig, "DBSIZE");
     says(rig, "client: :1");
     client(rig, "DEL k");
-    answer(rig, 'B', "same");
-    answer(rig, 'B', "stored");
+
     rig_forget(rig);
     client(rig, "DBSIZE");
     says(rig, "client: :0");

@@ -5,25 +5,26 @@
 #include "front/state.h"
 #include "repair/purge_pace.h"
 #include "shared/shard_state.h"
-#include "handover/router_choice.h"
+#include "coordinator/router_choice.h"
 
 static void at_the_ceiling_a_client_waits_and_a_peer_is_refused(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){.max_requests = 2});
+    struct rig *rig = rig_new_sloppy((struct rig_options){.max_requests = 2});
     rig_key(rig, "l", "ABC");
     rig_key(rig, "m", "ABC");
-    client_of(rig, 0, "SET k v");
+    client_writes(rig, 0, "SET k v");
     client_of(rig, 1, "GET l");
     rig_forget(rig);
-    client_of(rig, 2, "SET m v");
+    client_writes(rig, 2, "SET m v");
     says_nothing(rig);
     peer_operates(rig, 'B', true, "set m v");
     says(rig, "B: result busy");
     disk_done(rig);
+    rig->agrees_with_reads = true;
     answer_nth(rig, 'B', 0, "stored");
     rig_forget(rig);
     pass_ms(rig, 1);
-    says(rig, "disk: write m aa1=v", "B: put m aa1=v, name what you keep", "C: put m aa1=v, name what you keep");
+    says(rig, "disk: write m aa1=v", "B: put m aa1=v", "C: put m aa1=v");
     assert_int_equal(rig->shard->load.turned_away, 1);
     rig_free(rig);
 }
@@ -70,7 +71,7 @@ static void a_write_that_is_sent_and_forgotten_is_never_refused(void **state) {
     hang_up(rig, 0);
     pass_ms(rig, 2 * RUN_PATIENCE_MAX_MS);
     open_window(rig);
-    says(rig, "disk: write k...");
+    says(rig, "disk: write k...", "client: OK");
     rig_free(rig);
 }
 
@@ -151,15 +152,18 @@ static void a_pipeline_is_never_refused(void **state) {
     rig_free(rig);
 }
 
-/* Its look at the key has the last place, and is answered within the step; so its wait is turned away. */
+/* The command finds no item, and by then there is no room for its wait. */
 static void who_finds_no_room_to_wait_is_told_so(void **state) {
     (void)state;
     const char *commands[] = {"BLPOP k 0", "BZPOPMIN k j 0", "BLMOVE k j LEFT LEFT 0", "XREAD BLOCK 0 STREAMS k 0"};
     for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++) {
-        struct rig *rig = rig_new((struct rig_options){.members = 1, .replicas = 1, .max_requests = 2});
+        struct rig *rig = rig_new_sloppy((struct rig_options){.members = 1, .replicas = 1});
         client_of(rig, 1, "SET l v");
-        rig_forget(rig);
+        disk_slow(rig, "k");
         client(rig, "%s", commands[i]);
+        rig_forget(rig);
+        rig->shard->options.max_requests = 1;
+        disk_found(rig, "k");
         says(rig, "client: -BUSY...");
         disk_done(rig);
         says(rig, "client 1: OK");
@@ -173,31 +177,32 @@ static void who_finds_no_room_to_wait_is_told_so(void **state) {
 static void a_client_that_pipelines_is_slowed_down_first(void **state) {
     (void)state;
     struct rig *rig = rig_new((struct rig_options){.max_requests = 2});
+    rig->holds_acks = true;
     client(rig, "SET k v");
     rig_forget(rig);
     client(rig, "SET k w");
     says_nothing(rig);
-    disk_done(rig);
-    answer(rig, 'B', "stored");
-    says(rig, "client: OK", "disk: write k a2=w", "B: put k a2=w, name what you keep",
-         "C: put k a2=w, name what you keep");
+    rig->holds_acks = false;
+    peer_acks(rig, 'B');
+    says(rig, "disk: write k a1=v", "client: OK", "disk: write k a2=w", "client: OK");
     rig_free(rig);
 }
 
 static void what_is_over_gives_its_bytes_back(void **state) {
     (void)state;
     struct rig *rig = rig_new((struct rig_options){0});
+    rig->holds_acks = true;
     client(rig, "SET k %s", "x*70000");
     assert_true(rig->shard->load.bytes >= 70000);
-    disk_done(rig);
-    answer(rig, 'B', "stored");
+    rig->holds_acks = false;
+    peer_acks(rig, 'B');
     assert_int_equal(rig->shard->load.bytes, 0);
     rig_free(rig);
 }
 
 static void without_memory_values_are_refused_and_deletions_taken(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     disk_holds(rig, "k", "b1=v");
     shard_memory_short(rig->shard, true);
     client(rig, "SET k w");
@@ -222,11 +227,11 @@ static void a_slow_second_halves_the_background_and_a_fast_one_doubles_it(void *
     struct rig *rig = rig_new((struct rig_options){0});
     assert_int_equal(load_share(rig->shard, 64), 64);
     for (uint32_t expected = 32; expected >= 2; expected /= 2) {
+        rig->holds_acks = true;
         client(rig, "SET k v");
-        disk_done(rig);
         pass_ms(rig, 60);
-        answer(rig, 'B', "stored");
-        answers_never(rig, 'C');
+        rig->holds_acks = false;
+        peer_acks(rig, 'B');
         pass_ms(rig, 1100);
         assert_int_equal(load_share(rig->shard, 64), expected < 4 ? 4 : expected);
     }
@@ -243,11 +248,11 @@ static void a_slow_second_halves_the_background_and_a_fast_one_doubles_it(void *
 static void what_is_slower_than_usual_halves_it_too(void **state) {
     (void)state;
     struct rig *rig = rig_new((struct rig_options){0});
+    rig->holds_acks = true;
     client(rig, "SET k v");
-    disk_done(rig);
     pass_ms(rig, 2 * LOAD_USUAL_MS);
-    answer(rig, 'B', "stored");
-    answers_never(rig, 'C');
+    rig->holds_acks = false;
+    peer_acks(rig, 'B');
     pass_ms(rig, 1100);
     assert_int_equal(load_share(rig->shard, 64), 32);
     rig_free(rig);
@@ -291,7 +296,8 @@ static void without_memory_a_hint_still_comes_home(void **state) {
 
 static void a_disk_that_is_behind_refuses_and_has_not_failed(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
+    rig->agrees_with_reads = true;
     rig->disk.is_behind = true;
     client(rig, "SET k v");
     says(rig, "disk: refuses write k a1=v", "client: -BUSY...");
@@ -300,7 +306,7 @@ static void a_disk_that_is_behind_refuses_and_has_not_failed(void **state) {
     rig->disk.is_behind = false;
     assert_true(router_may_stamp(rig->shard));
     client(rig, "SET k v");
-    says(rig, "disk: write k aa1=v", "B: put k aa1=v, name what you keep", "C: put k aa1=v, name what you keep");
+    says(rig, "disk: write k aa1=v", "B: put k aa1=v", "C: put k aa1=v");
     rig_free(rig);
 }
 

@@ -39,9 +39,10 @@ static void a_long_range_is_removed_in_several_writes(void **state) {
 static void a_range_of_all_members_is_one_write(void **state) {
     (void)state;
     struct group *group = group_with_sorted_set();
+    group_rig(group, 'A')->shows_log = true;
     expect(group, 'A', "EXPIRE k 100", ":1");
     expect(group, 'A', "ZREMRANGEBYSCORE k -inf +inf", ":40");
-    assert_true(was_said(group_rig(group, 'A'), "B: put k delta() of a41\n"));
+    assert_true(was_said(group_rig(group, 'A'), "B: append write k delta() of a41\n"));
     expect(group, 'C', "EXISTS k", ":0");
     expect(group, 'C', "ZADD k 1 new", ":1");
     expect(group, 'C', "TTL k", ":-1");
@@ -64,6 +65,7 @@ static void a_pipelined_command_waits_for_the_whole_range(void **state) {
 static void a_range_that_was_removed_in_part_is_in_doubt(void **state) {
     (void)state;
     struct group *group = group_with_sorted_set();
+    group_turns_sloppy(group);
     struct rig *a = group_rig(group, 'A');
     rig_forget(a);
     group->holds[MESSAGE_PUT] = true;
@@ -89,7 +91,7 @@ static bool owes_writes(struct rig *rig) {
 /* B deletes the totals of A, which goes on adding to each of them. C hears from both. */
 static void a_deletion_resets_all_counters_that_it_saw(void **state) {
     (void)state;
-    struct group *group = group_new((struct rig_options){.read_quorum = 1, .write_quorum = 1});
+    struct group *group = group_new_sloppy((struct rig_options){.read_quorum = 1, .write_quorum = 1});
     for (int field = 0; field < ELEMENTS; field++) {
         assert_string_equal(group_ask(group, 'A', "HINCRBY k %d 40", field), ":40");
     }

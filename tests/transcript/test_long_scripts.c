@@ -70,14 +70,18 @@ static void the_commit_of_a_long_script_gets_more_time(void **state) {
     (void)state;
     struct group *group = three_nodes();
     struct rig *holder = group_rig(group, 'C');
-    group->holds[MESSAGE_PUT] = true;
-    group->holds[MESSAGE_GROUP] = true;
+    expect(group, 'B', "SET i old", "OK");
+    expect(group, 'C', "SET j old", "OK");
+    rig_forget(holder);
+    holder->shows_log = true;
     client(group_rig(group, 'A'), "EVAL redis.call('set',ARGV[1],'v')" SPIN(3e7) "return'done' 1 i j");
-    for (int ms = 0; ms < 20000 && holder->shard->atomic_batches->written == 0; ms++) {
+    for (int ms = 0; ms < 20000 && !was_said(holder, "append prepare j"); ms++) {
+        group->holds[MESSAGE_ACK] = group_rig(group, 'C')->shard->load.locks > 0;
         group_run(group, 1);
     }
     group_run(group, 1400);
-    assert_int_equal(holder->shard->atomic_batches->map.size, 1);
+    assert_true(was_said(holder, "append prepare j"));
+    assert_null(last_reply(group_rig(group, 'A'), 0));
     memset(group->holds, 0, sizeof(group->holds));
     assert_string_equal(group_reply(group, 'A', 0), "done");
     expect(group, 'B', "GET j", "v");

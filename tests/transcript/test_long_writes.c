@@ -60,6 +60,7 @@ static void readers_see_the_old_set_and_other_keys_are_written(void **state) {
 static void a_read_waits_while_its_replica_merges_the_write(void **state) {
     (void)state;
     struct group *group = group_with_sorted_set();
+    group_turns_sloppy(group);
     group->held_for = 'C';
     begin(group, 'A', 0, REMOVAL);
     assert_string_equal(late_reply(group, 'A', 0), ":99");
@@ -85,6 +86,7 @@ static void a_write_waits_for_a_long_write_of_its_key(void **state) {
 static void a_write_from_another_node_is_refused_before_it_is_in_doubt(void **state) {
     (void)state;
     struct group *group = group_with_sorted_set();
+    group_turns_sloppy(group);
     begin(group, 'A', OTHER_CLIENT, REMOVAL);
     group_run(group, 100);
     begin(group, 'B', 0, "ZPOPMIN k");

@@ -30,10 +30,7 @@ static void an_operation_that_comes_by_mail_is_coordinated_and_answered(void **s
     (void)state;
     struct rig *rig = of_two_shards();
     mail_operates(rig, 1, "set mine v");
-    says(rig, "disk: write mine a1=v", "B: put mine a1=v, name what you keep", "C: put mine a1=v, name what you keep");
-    disk_done(rig);
-    answer(rig, 'C', "stored");
-    says(rig, "shard 1: result done");
+    says(rig, "disk: write mine a1=v", "shard 1: result done");
     rig_free(rig);
 }
 
@@ -91,9 +88,9 @@ static void keys_of_several_shards_are_gathered(void **state) {
     struct rig *rig = of_two_shards();
     disk_holds(rig, "mine", "b1=x");
     client(rig, "MGET mine hers");
-    says(rig, "B: read mine", "shard 1: operation get hers");
+    says(rig, "shard 1: operation get hers");
     mail_answers(rig, 1, "done c1=y");
-    answer(rig, 'B', "same");
+
     says(rig, "client: [x, y]");
     rig_free(rig);
 }

@@ -235,6 +235,7 @@ static void refuses_to_store_a_hint(struct rig *rig) {
 
 static void leaves_and_refuses_to_store_a_hint(struct rig_options options) {
     struct rig *rig = rig_new(options);
+    rig->options.is_sloppy = true;
     struct chain chain = {0};
     lend_log(rig);
     pass_ms(rig, 4000);

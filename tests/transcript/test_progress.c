@@ -5,7 +5,7 @@
 #include "wire/moving_message.h"
 
 static struct rig *coordinating_all(void) {
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     rig_key(rig, "j", "ABC");
     rig_key(rig, "l", "ABC");
     rig_key(rig, "m", "ABC");
@@ -15,6 +15,7 @@ static struct rig *coordinating_all(void) {
 static void a_write_waits_while_the_disk_moves(void **state) {
     (void)state;
     struct rig *rig = coordinating_all();
+    rig->agrees_with_reads = true;
     client_of(rig, 0, "SET j one");
     client_of(rig, 1, "SET l two");
     client(rig, "SET k v");
@@ -34,6 +35,7 @@ static void a_write_waits_while_the_disk_moves(void **state) {
 static void a_write_waits_while_an_owner_stores_what_it_had_before(void **state) {
     (void)state;
     struct rig *rig = coordinating_all();
+    rig->agrees_with_reads = true;
     client_of(rig, 1, "SET j one");
     client(rig, "SET k v");
     disk_done(rig);
@@ -56,7 +58,8 @@ static void says_that_its_disk_moves(struct rig *rig, char peer) {
 
 static void a_write_waits_while_an_owner_says_that_its_disk_moves(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
+    rig->agrees_with_reads = true;
     client(rig, "SET k v");
     disk_done(rig);
     for (int times = 0; times < 4; times++) {
@@ -71,7 +74,7 @@ static void a_write_waits_while_an_owner_says_that_its_disk_moves(void **state) 
 
 static void a_read_waits_while_an_owner_reads_for_others(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){.read_quorum = 3});
+    struct rig *rig = rig_new_sloppy((struct rig_options){.read_quorum = 3});
     rig_key(rig, "j", "ABC");
     disk_holds(rig, "j", "b1=x");
     disk_holds(rig, "k", "b1=y");
@@ -91,7 +94,7 @@ static void a_read_waits_while_an_owner_reads_for_others(void **state) {
 
 static void a_read_waits_while_the_disk_reads(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){.read_quorum = 1});
+    struct rig *rig = rig_new_sloppy((struct rig_options){.read_quorum = 1});
     rig_key(rig, "j", "ABC");
     disk_holds(rig, "j", "b1=x");
     disk_holds(rig, "k", "b1=y");
@@ -111,7 +114,7 @@ static void a_read_waits_while_the_disk_reads(void **state) {
 
 static void others_are_told_while_the_disk_moves_and_no_longer(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     rig_key(rig, "j", "ABC");
     peer_puts(rig, 'B', "k", "b1=x", 0);
     peer_puts(rig, 'B', "j", "b1=y", 0);
@@ -133,6 +136,7 @@ static void others_are_told_while_the_disk_moves_and_no_longer(void **state) {
 static void it_ends_a_deadline_after_the_last_that_moved(void **state) {
     (void)state;
     struct rig *rig = coordinating_all();
+    rig->agrees_with_reads = true;
     client_of(rig, 1, "SET j one");
     client(rig, "SET k v");
     disk_done(rig);
@@ -149,6 +153,7 @@ static void it_ends_a_deadline_after_the_last_that_moved(void **state) {
 static void it_ends_after_some_deadlines_whatever_moves(void **state) {
     (void)state;
     struct rig *rig = coordinating_all();
+    rig->agrees_with_reads = true;
     client(rig, "SET k v");
     disk_done(rig);
     for (size_t other = 1; other <= DEADLINES_MOST * 5 / 4; other++) {
@@ -167,7 +172,8 @@ static void it_ends_after_some_deadlines_whatever_moves(void **state) {
 
 static void who_fell_silent_may_still_answer(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
+    rig->agrees_with_reads = true;
     peer_dies(rig, 'C');
     client(rig, "SET k v");
     disk_done(rig);
@@ -182,7 +188,7 @@ static void who_fell_silent_may_still_answer(void **state) {
 
 static void who_fell_silent_is_answered(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     peer_puts(rig, 'B', "k", "b1=v", 0);
     rig->is_silent[1] = true;
     pass_ms(rig, 800);
@@ -195,7 +201,7 @@ static void who_fell_silent_is_answered(void **state) {
 /* Its small link may be read a moment later. */
 static void who_is_heard_on_its_bulk_link_first_is_answered_there(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     rig->is_silent[1] = true;
     pass_ms(rig, 800);
     rig_forget(rig);
@@ -208,19 +214,19 @@ static void who_is_heard_on_its_bulk_link_first_is_answered_there(void **state) 
 static void large_values_take_turns_and_small_ones_pass(void **state) {
     (void)state;
     struct rig *rig = coordinating_all();
+    rig->agrees_with_reads = true;
     client_of(rig, 0, "SET k %s", "x*12000000");
     rig_forget(rig);
     client_of(rig, 1, "SET l %s", "y*12000000");
     says_nothing(rig);
     client_of(rig, 2, "SET m small");
-    says(rig, "disk: write m aa1=small", "B: put m aa1=small, name what you keep",
-         "C: put m aa1=small, name what you keep");
+    says(rig, "disk: write m aa1=small", "B: put m aa1=small", "C: put m aa1=small");
     pass_ms(rig, 1500); /* its time has not begun */
     disk_done(rig);
     rig_forget(rig);
     answer_nth(rig, 'B', 0, "stored");
-    says(rig, "disk: write l aaa1=y*12000000", "B bulk: put l aaa1=y*12000000, name what you keep",
-         "C bulk: put l aaa1=y*12000000, name what you keep", "client: OK");
+    says(rig, "client: OK", "disk: write l aaa1=y*12000000", "B bulk: put l aaa1=y*12000000",
+         "C bulk: put l aaa1=y*12000000");
     rig_free(rig);
 }
 
@@ -240,6 +246,7 @@ static void a_read_with_large_arguments_takes_no_turn(void **state) {
 static void what_follows_on_the_key_of_one_that_waits_stays_behind_it(void **state) {
     (void)state;
     struct rig *rig = coordinating_all();
+    rig->agrees_with_reads = true;
     client_of(rig, 0, "SET k %s", "x*12000000");
     client_of(rig, 1, "SET l %s", "y*12000000");
     rig_forget(rig);
@@ -248,9 +255,11 @@ static void what_follows_on_the_key_of_one_that_waits_stays_behind_it(void **sta
     disk_done(rig);
     rig_forget(rig);
     answer_nth(rig, 'B', 0, "stored");
-    says(rig, "disk: write l aa1=y*12000000", "disk: write l aa2=later", "B: put l aa2=later, name what you keep",
-         "B bulk: put l aa1=y*12000000, name what you keep", "C: put l aa2=later, name what you keep",
-         "C bulk: put l aa1=y*12000000, name what you keep", "client: OK");
+    says(rig, "client: OK", "disk: write l aa1=y*12000000", "B bulk: put l aa1=y*12000000",
+         "C bulk: put l aa1=y*12000000");
+    disk_done(rig);
+    answer_nth(rig, 'B', 1, "stored");
+    says(rig, "client 1: OK", "disk: write l aa2=later", "B: put l aa2=later", "C: put l aa2=later");
     rig_free(rig);
 }
 
@@ -265,15 +274,15 @@ static void a_turn_is_over_when_a_value_has_grown(void **state) {
     rig_forget(rig);
     answer(rig, 'B', "stored");
     says(rig, "client: :4500000");
+    rig->agrees_with_reads = true;
     client(rig, "SET l %s", "y*1500000");
-    says(rig, "disk: write l aa1=y*1500000", "B bulk: put l aa1=y*1500000, name what you keep",
-         "C bulk: put l aa1=y*1500000, name what you keep");
+    says(rig, "disk: write l aa1=y*1500000", "B bulk: put l aa1=y*1500000", "C bulk: put l aa1=y*1500000");
     rig_free(rig);
 }
 
 static void siblings_that_are_large_do_not_travel_again(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     disk_holds(rig, "k", "b1=x*900000 & c1=y*300");
     client(rig, "GRAMME.PUT k v");
     says(rig, "disk: write k a1=v & b1=x*900000 & c1=y*300", "B: put k a1=v", "C: put k a1=v");

@@ -7,7 +7,7 @@
 
 static void a_read_asks_one_other_and_compares(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     disk_holds(rig, "k", "b1=x");
     client(rig, "GET k");
     says(rig, "B: read k"); /* with the digest of what is here */
@@ -18,7 +18,7 @@ static void a_read_asks_one_other_and_compares(void **state) {
 
 static void an_absence_counts_as_an_answer(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     client(rig, "GET k");
     says(rig, "B: read k");
     answer(rig, 'B', "absent");
@@ -28,7 +28,7 @@ static void an_absence_counts_as_an_answer(void **state) {
 
 static void with_r_1_nobody_is_asked(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){.read_quorum = 1});
+    struct rig *rig = rig_new_sloppy((struct rig_options){.read_quorum = 1});
     disk_holds(rig, "k", "b1=x");
     client(rig, "GET k");
     says(rig, "client: x");
@@ -37,7 +37,7 @@ static void with_r_1_nobody_is_asked(void **state) {
 
 static void with_r_3_all_are_asked_at_once(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){.read_quorum = 3});
+    struct rig *rig = rig_new_sloppy((struct rig_options){.read_quorum = 3});
     disk_holds(rig, "k", "b1=x");
     client(rig, "GET k");
     says(rig, "B: read k", "C: read k");
@@ -50,7 +50,7 @@ static void with_r_3_all_are_asked_at_once(void **state) {
 
 static void a_newer_object_elsewhere_is_merged_and_answered(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     disk_holds(rig, "k", "b1=x");
     client(rig, "GET k");
     rig_forget(rig);
@@ -61,7 +61,7 @@ static void a_newer_object_elsewhere_is_merged_and_answered(void **state) {
 
 static void a_stale_owner_is_repaired(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     disk_holds(rig, "k", "b2=y");
     client(rig, "GET k");
     rig_forget(rig);
@@ -72,7 +72,7 @@ static void a_stale_owner_is_repaired(void **state) {
 
 static void an_owner_that_lacks_the_key_is_repaired(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     disk_holds(rig, "k", "b1=x");
     client(rig, "GET k");
     rig_forget(rig);
@@ -83,7 +83,7 @@ static void an_owner_that_lacks_the_key_is_repaired(void **state) {
 
 static void siblings_are_merged_and_each_owner_gets_what_it_lacks(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){.read_quorum = 3});
+    struct rig *rig = rig_new_sloppy((struct rig_options){.read_quorum = 3});
     disk_holds(rig, "k", "d1=x");
     client(rig, "GRAMME.GET k");
     says(rig, "B: read k", "C: read k");
@@ -97,7 +97,7 @@ static void siblings_are_merged_and_each_owner_gets_what_it_lacks(void **state) 
 /* What came here while the read was under way is on its way to the others by itself. */
 static void a_read_beside_a_write_repairs_nothing(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     disk_holds(rig, "k", "b1=x");
     client_of(rig, 0, "GET k");
     client_of(rig, 1, "SET k v");
@@ -109,7 +109,7 @@ static void a_read_beside_a_write_repairs_nothing(void **state) {
 
 static void what_two_owners_have_alike_is_not_looked_up_again(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     disk_holds(rig, "k", "b1=x");
     client(rig, "GET k");
     says(rig, "B: read k");
@@ -121,7 +121,7 @@ static void what_two_owners_have_alike_is_not_looked_up_again(void **state) {
 
 static void a_late_answer_changes_nothing(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     disk_holds(rig, "k", "b1=x");
     client(rig, "GET k");
     pass_ms(rig, 3);
@@ -138,7 +138,7 @@ static void a_late_answer_changes_nothing(void **state) {
 
 static void a_slow_owner_is_hedged_after_two_milliseconds(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     disk_holds(rig, "k", "b1=x");
     client(rig, "GET k");
     says(rig, "B: read k");
@@ -153,7 +153,7 @@ static void a_slow_owner_is_hedged_after_two_milliseconds(void **state) {
 
 static void without_a_budget_a_read_is_hedged_when_it_is_late(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     disk_holds(rig, "k", "b1=x");
     client(rig, "GET k");
     says(rig, "B: read k");
@@ -169,7 +169,7 @@ static void without_a_budget_a_read_is_hedged_when_it_is_late(void **state) {
 
 static void an_owner_known_as_slow_is_given_its_time(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){.members = 4, .replicas = 4, .read_quorum = 3});
+    struct rig *rig = rig_new_sloppy((struct rig_options){.members = 4, .replicas = 4, .read_quorum = 3});
     client(rig, "GET k");
     says(rig, "B: read k", "C: read k, an outline");
     answer(rig, 'B', "absent");
@@ -183,7 +183,7 @@ static void an_owner_known_as_slow_is_given_its_time(void **state) {
 /* B, which was the fastest, has become slow: after some answers C is asked first. */
 static void latency_is_learnt_from_answers(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){.read_quorum = 3});
+    struct rig *rig = rig_new_sloppy((struct rig_options){.read_quorum = 3});
     for (int i = 0; i < 100; i++) {
         client(rig, "GET k");
         answer(rig, 'C', "absent");
@@ -198,7 +198,7 @@ static void latency_is_learnt_from_answers(void **state) {
 
 static void an_owner_lost_in_mid_read_is_replaced(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     disk_holds(rig, "k", "b1=x");
     client(rig, "GET k");
     says(rig, "B: read k");
@@ -211,7 +211,7 @@ static void an_owner_lost_in_mid_read_is_replaced(void **state) {
 
 static void without_r_in_reach_a_read_fails_at_once(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     disk_holds(rig, "k", "b1=x");
     peer_dies(rig, 'B');
     client(rig, "GET k");
@@ -225,7 +225,7 @@ static void without_r_in_reach_a_read_fails_at_once(void **state) {
 
 static void an_owner_that_fails_or_refuses_is_replaced(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     disk_holds(rig, "k", "b1=x");
     client(rig, "GET k");
     rig_forget(rig);
@@ -238,7 +238,7 @@ static void an_owner_that_fails_or_refuses_is_replaced(void **state) {
 
 static void a_read_is_answered_by_its_deadline(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     client(rig, "GET k");
     pass_ms(rig, 999);
     says(rig, "B: read k", "C: read k");
@@ -253,7 +253,7 @@ static void a_read_is_answered_by_its_deadline(void **state) {
 
 static void a_large_object_is_told_in_outline(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     disk_holds(rig, "k", "b1=x*5000");
     peer_reads(rig, 'B', "k", "c1=y");
     says(rig, "B: outline b1=");
@@ -266,7 +266,7 @@ static void a_large_object_is_told_in_outline(void **state) {
 
 static void of_a_stale_owner_no_bytes_are_wanted(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     disk_holds(rig, "k", "b2=y*5000");
     client(rig, "GET k");
     rig_forget(rig);
@@ -277,7 +277,7 @@ static void of_a_stale_owner_no_bytes_are_wanted(void **state) {
 
 static void bytes_that_are_here_are_not_fetched(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     disk_holds(rig, "k", "b1=x*5000");
     client(rig, "GET k");
     rig_forget(rig);
@@ -288,7 +288,7 @@ static void bytes_that_are_here_are_not_fetched(void **state) {
 
 static void bytes_that_are_not_here_are_fetched(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     disk_holds(rig, "k", "b1=x");
     client(rig, "GET k");
     says(rig, "B: read k");
@@ -301,7 +301,7 @@ static void bytes_that_are_not_here_are_fetched(void **state) {
 
 static void bytes_are_fetched_once(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){.read_quorum = 3});
+    struct rig *rig = rig_new_sloppy((struct rig_options){.read_quorum = 3});
     disk_holds(rig, "k", "b1=x");
     client(rig, "GET k");
     rig_forget(rig);
@@ -318,7 +318,7 @@ static void bytes_are_fetched_once(void **state) {
 
 static void who_has_nothing_asks_one_for_the_whole(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){.read_quorum = 3});
+    struct rig *rig = rig_new_sloppy((struct rig_options){.read_quorum = 3});
     client(rig, "GET k");
     says(rig, "B: read k", "C: read k, an outline");
     answer(rig, 'C', "outline b1=y*5000");
@@ -334,7 +334,7 @@ static void who_has_nothing_asks_one_for_the_whole(void **state) {
 
 static void bytes_that_are_long_in_coming_are_fetched_elsewhere(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){.members = 4, .replicas = 4, .read_quorum = 3});
+    struct rig *rig = rig_new_sloppy((struct rig_options){.members = 4, .replicas = 4, .read_quorum = 3});
     disk_holds(rig, "k", "b1=x");
     client(rig, "GET k");
     rig_forget(rig);
@@ -352,7 +352,7 @@ static void bytes_that_are_long_in_coming_are_fetched_elsewhere(void **state) {
 
 static void bytes_of_a_lost_owner_are_fetched_elsewhere(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){.members = 4, .replicas = 4, .read_quorum = 3});
+    struct rig *rig = rig_new_sloppy((struct rig_options){.members = 4, .replicas = 4, .read_quorum = 3});
     disk_holds(rig, "k", "b1=x");
     client(rig, "GET k");
     rig_forget(rig);
@@ -375,7 +375,7 @@ static void bytes_of_a_lost_owner_are_fetched_elsewhere(void **state) {
 
 static void an_uninformed_absence_does_not_count(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     client(rig, "GET k");
     says(rig, "B: read k");
     answer(rig, 'B', "absent, uninformed");
@@ -387,7 +387,7 @@ static void an_uninformed_absence_does_not_count(void **state) {
 
 static void a_presence_counts_whoever_has_it(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){.was_unclean = true, .durability = DURABILITY_INTERVAL});
+    struct rig *rig = rig_new_sloppy((struct rig_options){.was_unclean = true, .durability = DURABILITY_INTERVAL});
     disk_holds(rig, "k", "b1=x");
     client(rig, "GET k");
     says(rig, "B: read k", "C: read k"); /* it can't vouch for what it holds: everybody in reach is asked */
@@ -400,7 +400,7 @@ static void a_presence_counts_whoever_has_it(void **state) {
 
 static void our_own_absence_does_not_count_after_an_unclean_stop(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){.was_unclean = true, .durability = DURABILITY_INTERVAL});
+    struct rig *rig = rig_new_sloppy((struct rig_options){.was_unclean = true, .durability = DURABILITY_INTERVAL});
     peer_dies(rig, 'C');
     client(rig, "GET k");
     says(rig, "B: read k");
@@ -416,7 +416,7 @@ static void our_own_absence_does_not_count_after_an_unclean_stop(void **state) {
 
 static void when_all_owners_answered_it_is_over(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     client(rig, "GET k");
     rig_forget(rig);
     answer(rig, 'B', "absent, uninformed");
@@ -428,7 +428,7 @@ static void when_all_owners_answered_it_is_over(void **state) {
 
 static void a_sync_keyspace_is_informed_after_an_unclean_stop(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){.was_unclean = true});
+    struct rig *rig = rig_new_sloppy((struct rig_options){.was_unclean = true});
     client(rig, "GET k");
     says(rig, "B: read k");
     answer(rig, 'B', "absent");
@@ -440,7 +440,7 @@ static void a_sync_keyspace_is_informed_after_an_unclean_stop(void **state) {
 
 static void the_greatest_time_shows_and_a_tombstone_hides(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){.read_quorum = 1});
+    struct rig *rig = rig_new_sloppy((struct rig_options){.read_quorum = 1});
     disk_holds(rig, "k", "b1=x & c1=y@+1");
     client(rig, "GET k");
     says(rig, "client: y");

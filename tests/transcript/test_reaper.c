@@ -450,6 +450,8 @@ static void arrives(struct rig *rig, char peer) {
 static void who_does_not_know_the_number_stamps_nothing_and_takes_no_hint(void **state) {
     (void)state;
     struct rig *rig = rig_of_newborn();
+    rig->agrees_with_reads = true;
+    rig->options.is_sloppy = true;
     arrives(rig, 'B');
     assert_int_equal(rig->shard->label->now, LABEL_UNKNOWN);
     peer_hints(rig, 'B', "h", "b1=v", PUT_HINT, 'C');
@@ -457,7 +459,7 @@ static void who_does_not_know_the_number_stamps_nothing_and_takes_no_hint(void *
     client(rig, "SET o v");
     says_nothing(rig);
     peer_fence(rig, 'B', 7, 7, 7);
-    says(rig, "disk: write o a1=v", "B: put o a1=v, name what you keep, fence 7");
+    says(rig, "disk: write o a1=v", "B: put o a1=v, fence 7");
     peer_hints(rig, 'B', "h", "b1=v", PUT_HINT, 'C');
     says(rig, "B: refused");
     rig->label = 7;
@@ -509,11 +511,12 @@ static uint64_t drained(const struct rig *rig) {
 
 static void a_fence_waits_for_the_requests_from_before_it(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
+    rig->agrees_with_reads = true;
     pass_ms(rig, 200);
     assert_int_equal(drained(rig), 1);
     client(rig, "SET k v");
-    says(rig, "disk: write k a1=v", "B: put k a1=v, name what you keep", "C: put k a1=v, name what you keep");
+    says(rig, "disk: write k a1=v", "B: put k a1=v", "C: put k a1=v");
     disk_done(rig);
     peer_fence(rig, 'B', 2, 2, 0);
     pass_ms(rig, 300);
@@ -572,11 +575,13 @@ static void a_fence_waits_for_hints_and_they_keep_their_label(void **state) {
 static void what_is_put_over_an_old_hint_is_as_old(void **state) {
     (void)state;
     struct rig *rig = rig_with_hint(true);
+    rig->agrees_with_reads = true;
+    rig->options.is_sloppy = true;
     rig_key(rig, "i", "ABCDE");
     client(rig, "SET h w");
-    says(rig, "disk: write h a1=w over e1 for BA", "E: hint h a1=w over e1, for B, name what you keep");
+    says(rig, "disk: write h a1=w over e1 for BA", "E: hint h a1=w over e1, for B");
     client(rig, "SET i w");
-    says(rig, "disk: write i aa1=w for A", "E: hint i aa1=w, for B, name what you keep, fence 2");
+    says(rig, "disk: write i aa1=w for A", "E: hint i aa1=w, for B, fence 2");
     rig_free(rig);
 }
 

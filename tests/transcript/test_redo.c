@@ -16,7 +16,7 @@ enum { PATIENCE_MS = 2000 };
 
 /* A coordinates k, and B coordinates j. */
 static struct rig *with_two_partitions(void) {
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     rig_key(rig, "j", "BCA");
     return rig;
 }
@@ -38,41 +38,9 @@ static struct rig *with_both_keys_locked(struct rig *rig) {
     return rig;
 }
 
-static void a_small_commit_takes_one_step(void **state) {
-    (void)state;
-    struct rig *rig = with_both_keys_locked(with_two_partitions());
-    says(rig, "disk: write redo record", "disk: write k a1=y", "disk: write j b2=vw",
-         "B: operation write-redo k, hopped", "C: operation write-redo k, hopped");
-    disk_done(rig);
-    answer(rig, 'C', "done");
-    says_nothing(rig); /* W replicas have both keys, but B has locked j */
-    answer(rig, 'B', "done");
-    says(rig, "disk: remove redo record", "B: operation drop-redo k, hopped", "C: operation drop-redo k, hopped",
-         "client: [:1, :2]");
-    assert_int_equal(rig->shard->load.locks, 0);
-    rig_free(rig);
-}
-
-static void a_lock_holder_that_fails_leads_to_two_steps(void **state) {
-    (void)state;
-    struct rig *rig = with_both_keys_locked(with_two_partitions());
-    disk_done(rig);
-    rig_forget(rig);
-    answer(rig, 'B', "noreplicas");
-    says(rig, "disk: write redo record", "B: operation store-redo k, hopped");
-    disk_done(rig);
-    answer(rig, 'B', "done");
-    assert_true(was_said(rig, "C: operation decide-redo k"));
-    assert_true(was_said(rig, "B: put k a1=y"));
-    assert_true(was_said(rig, "B: operation merge j"));
-    assert_false(was_said(rig, "settle"));
-    rig_free(rig);
-}
-
-/* A slow replica has left many commits unanswered, so the transaction has sent its record only to A and B. */
+/* The transaction has sent its record to A and B. */
 static struct rig *with_record_sent(void) {
     struct rig *rig = with_two_partitions();
-    rig->shard->redos->unanswered_bytes = SIZE_MAX;
     (void)with_both_keys_locked(rig);
     says(rig, "disk: write redo record", "B: operation store-redo k, hopped");
     return rig;
@@ -395,7 +363,7 @@ static void a_delta_from_before_a_flush_is_done_without_a_write(void **state) {
 /* A has written k as a1, and has locked it for a transaction of B, whose write will be a2. */
 static struct rig *with_lock_for_b(void) {
     struct rig *rig = with_two_partitions();
-    client(rig, "SET k v");
+    client_writes(rig, 0, "SET k v");
     disk_done(rig);
     answer(rig, 'B', "stored");
     answer(rig, 'C', "stored");
@@ -410,7 +378,7 @@ static void a_lock_that_expires_gives_up_its_dots(void **state) {
     (void)state;
     struct rig *rig = with_lock_for_b();
     pass_ms(rig, 1400);
-    client(rig, "SET k w");
+    client_writes(rig, 0, "SET k w");
     assert_true(was_said(rig, "disk: write k aa1=w"));
     rig_free(rig);
 }
@@ -419,7 +387,7 @@ static void a_lock_that_is_released_before_any_record_keeps_its_actor(void **sta
     (void)state;
     struct rig *rig = with_lock_for_b();
     peer_settles(rig, 'B', "leave k");
-    client(rig, "SET k w");
+    client_writes(rig, 0, "SET k w");
     assert_true(was_said(rig, "disk: write k a2=w"));
     rig_free(rig);
 }
@@ -473,7 +441,7 @@ static void a_lock_ends_at_once_when_another_coordinator_has_written_its_delta(v
                                        .value = buffer_view(&parts),
                                        .target = rig->ids[0],
                                        .deadline_ms = 1000});
-    client(rig, "SET k w");
+    client_writes(rig, 0, "SET k w");
     assert_true(was_said(rig, "disk: write k aa1=w"));
     buffer_release(&parts);
     rig_free(rig);
@@ -488,20 +456,9 @@ static void a_delta_is_not_written_under_another_lock(void **state) {
     rig_free(rig);
 }
 
-static void a_lock_holder_gets_deltas(void **state) {
-    (void)state;
-    struct rig *rig = with_two_partitions();
-    client(rig, "EVAL return(redis.call('append',KEYS[2],'w')) 2 k j");
-    answer(rig, 'B', "absent");
-    rig_forget(rig);
-    answer(rig, 'B', "held b1=v, next b2");
-    says(rig, "B: operation settle j b2=vw, hopped");
-    rig_free(rig);
-}
-
 static void a_merge_leaves_the_lock_of_a_batch_that_waits_for_the_disk(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){.read_quorum = 1});
+    struct rig *rig = rig_new_sloppy((struct rig_options){.read_quorum = 1});
     rig_key_beside(rig, "j", "k");
     peer_holds(rig, 'B', "k", 1);
     peer_holds(rig, 'B', "j", 1);
@@ -520,7 +477,7 @@ enum { FIELDS = 60 };
 
 /* A coordinates the source and runs the RENAME. B coordinates the destination. */
 static struct group *group_with_source(void) {
-    struct group *group = group_new((struct rig_options){0});
+    struct group *group = group_new_sloppy((struct rig_options){0});
     for (uint32_t i = 0; i < group->count; i++) {
         rig_key(group->rigs[i], "from", "ABC");
         rig_key(group->rigs[i], "to", "BCA");
@@ -645,8 +602,6 @@ static void a_replay_keeps_the_source_if_the_only_copy_of_the_destination_is_los
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_small_commit_takes_one_step),
-        cmocka_unit_test(a_lock_holder_that_fails_leads_to_two_steps),
         cmocka_unit_test(no_key_is_written_before_w_nodes_have_the_record),
         cmocka_unit_test(a_keeper_that_fails_is_replaced),
         cmocka_unit_test(a_merge_that_fails_is_repeated),
@@ -667,7 +622,6 @@ int main(void) {
         cmocka_unit_test(a_replay_ends_the_lock_only_when_w_nodes_have_the_delta),
         cmocka_unit_test(a_lock_ends_at_once_when_another_coordinator_has_written_its_delta),
         cmocka_unit_test(a_delta_is_not_written_under_another_lock),
-        cmocka_unit_test(a_lock_holder_gets_deltas),
         cmocka_unit_test(a_merge_leaves_the_lock_of_a_batch_that_waits_for_the_disk),
         cmocka_unit_test(a_replay_keeps_the_source_if_the_destination_was_never_written),
         cmocka_unit_test(a_replay_deletes_the_source_if_the_destination_was_written),

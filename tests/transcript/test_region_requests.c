@@ -56,9 +56,10 @@ static void wait_does_not_wait_for_later_writes(void **state) {
 static void wait_needs_every_replica_to_notice_that_the_coordinator_has_died(void **state) {
     (void)state;
     struct group *group = two_regions((struct region_options){0});
+    group_turns_sloppy(group);
     group->holds[MESSAGE_SHIPMENT] = true;
     group->holds[MESSAGE_PUT] = true;
-    client(group_rig(group, 'B'), "SET k 1"); /* B would be the witness of any other write, and store it */
+    client(group_rig(group, 'B'), "SET k 1");
     group_run(group, 10);
     group_deliver(group, 'C', MESSAGE_PUT);
     assert_string_equal(group_reply(group, 'B', 0), "OK");
@@ -84,10 +85,10 @@ static void wait_counts_nothing_when_all_nodes_that_may_have_the_write_are_gone(
 static void wait_recounts_when_a_remote_replica_has_caught_up(void **state) {
     (void)state;
     struct group *group = two_regions((struct region_options){0});
-    group->stalled_disk = 'F';
+    group_disconnect(group, 'F', "ABCDE");
     expect(group, 'A', "SET k v", "OK");
     expect(group, 'A', "WAIT 3 0", ":3");
-    group->stalled_disk = 0;
+    group_connect(group, 'F', "ABCDE");
     expect(group, 'A', "WAIT 4 0", ":4");
     group_free(group);
 }
@@ -167,13 +168,13 @@ static void wait_counts_the_copies_of_what_a_repeated_write_found(void **state) 
         struct group *group = two_regions((struct region_options){0});
         (void)group_ask(group, 'A', "%s", repeated[i][0]);
         expect(group, 'A', "WAIT 4 0", ":4");
-        group->stalled_disk = 'F';
+        group_disconnect(group, 'F', "ABCDE");
         (void)group_ask(group, 'A', "%s", repeated[i][1]);
         expect(group, 'A', "WAIT 3 0", ":3");
         group_run(group, 50);
         expect(group, 'B', repeated[i][1], repeated[i][2]);
         expect(group, 'B', "WAIT 3 0", ":3");
-        group->stalled_disk = 0;
+        group_connect(group, 'F', "ABCDE");
         expect(group, 'B', "WAIT 4 0", ":4");
         group_free(group);
     }
@@ -201,15 +202,14 @@ static void wait_does_not_count_a_replica_that_missed_a_write_of_its_own_region(
     (void)state;
     struct group *group = two_regions((struct region_options){0});
     expect(group, 'A', "WAIT 4 0", ":4");
-    group->held_for = 'F';
+    group_disconnect(group, 'F', "ABCDE");
     expect(group, 'D', "SET k v", "OK");
     group_run(group, 100);
-    group_lose(group, 'F');
-    group->held_for = 0;
     expect(group, 'A', "SETNX k v", ":0");
     expect(group, 'A', "WAIT 2 0", ":2");
     expect(group, 'A', "WAIT 4 1000", ":3");
-    expect(group, 'F', "GET k", "v"); /* repairs its copy */
+    group_connect(group, 'F', "ABCDE");
+    (void)group_ask(group, 'F', "GRAMME.GET k R 3"); /* repairs its copy */
     expect(group, 'A', "WAIT 4 0", ":4");
     group_free(group);
 }
@@ -234,11 +234,12 @@ static void wait_recounts_a_repeated_write_again_when_a_node_fails(void **state)
 static void wait_needs_the_only_node_that_has_what_a_repeated_write_found(void **state) {
     (void)state;
     struct group *group = two_regions((struct region_options){0});
+    group_turns_sloppy(group);
     expect(group, 'A', "SET k v", "OK");
     group_run(group, 100);
     group->holds[MESSAGE_SHIPMENT] = true;
     group->holds[MESSAGE_PUT] = true;
-    expect_error(group, 'A', "DEL k", "INDOUBT"); /* a forwarded write would need a witness */
+    expect_error(group, 'A', "DEL k", "INDOUBT");
     expect(group, 'C', "DEL k", ":0");
     group_disconnect(group, 'A', "BCDEF");
     memset(group->holds, 0, sizeof(group->holds));
@@ -255,9 +256,9 @@ static void wait_covers_a_write_in_doubt_that_only_other_replicas_stored(void **
     struct group *group = two_regions((struct region_options){0});
     expect(group, 'A', "RPUSH k a b", ":2");
     expect(group, 'A', "WAIT 4 0", ":4");
-    group->holds[MESSAGE_PUT_ANSWER] = true;
+    group->holds[MESSAGE_ACK] = true;
     expect_error(group, 'A', "LREM k 0 a", "INDOUBT");
-    group->holds[MESSAGE_PUT_ANSWER] = false;
+    group->holds[MESSAGE_ACK] = false;
     expect(group, 'B', "LREM k 0 a", ":0");
     assert_string_not_equal(group_ask(group, 'B', "WAIT 2 0"), ":1");
     expect(group, 'D', "LLEN k", ":1");
@@ -266,16 +267,13 @@ static void wait_covers_a_write_in_doubt_that_only_other_replicas_stored(void **
 
 static void a_repeated_write_to_all_regions_waits_for_what_it_found(void **state) {
     (void)state;
-    /* If a forwarded write has stored nothing, its inquiry proves that. */
-    static const char *const errors_at_c[] = {"NOREPLICAS", "NOREPLICAS", "NOREPLICAS",
-                                              "INDOUBT",    "INDOUBT",    "NOREPLICAS"};
     for (size_t i = 0; i < sizeof(repeated) / sizeof(repeated[0]); i++) {
         struct group *group = two_regions((struct region_options){.scope = WRITE_SCOPE_ALL_REGIONS});
         (void)group_ask(group, 'A', "%s", repeated[i][0]);
         group->holds[MESSAGE_SHIPMENT] = true;
         const char *doubt = strstr(repeated[i][1], "EVAL") != NULL ? "closed" : "INDOUBT";
         expect_error(group, 'A', repeated[i][1], doubt);
-        expect_error(group, 'C', repeated[i][1], errors_at_c[i]);
+        expect_error(group, 'C', repeated[i][1], doubt);
         for (const char *member = "DEF"; *member != '\0'; member++) {
             group_lose(group, *member);
         }
@@ -302,7 +300,10 @@ static void a_pop_waits_for_all_regions_but_never_loses_its_item(void **state) {
         client(group_rig(group, 'B'), "%s", pops[i][0]);
         group_run(group, 200);
         assert_null(last_reply(group_rig(group, 'B'), 0));
-        assert_non_null(strstr(group_reply(group, 'B', 0), pops[i][1]));
+        const char *reply = group_reply(group, 'B', 0);
+        if (strstr(reply, pops[i][1]) == NULL) {
+            fail_msg("%s: expected %s, got %s", pops[i][0], pops[i][1], reply);
+        }
     }
     group_free(group);
 }

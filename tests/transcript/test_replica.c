@@ -8,61 +8,28 @@ static void a_put_is_merged_with_what_is_here(void **state) {
     peer_puts(rig, 'B', "k", "b2=z", 0);
     says(rig, "disk: write k b2=z & c1=y");
     disk_done(rig);
-    says(rig, "B: stored"); /* it was not asked what it keeps */
+    says(rig, "B: stored");
     rig_free(rig);
 }
 
-static void it_names_its_whole_context_when_it_keeps_a_value(void **state) {
-    (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
-    disk_holds(rig, "k", "c1=y over d3 e1!");
-    peer_puts(rig, 'B', "k", "b1=x", PUT_NAME_KEPT);
-    says(rig, "disk: write k b1=x & c1=y over d3 e1");
-    disk_done(rig);
-    says(rig, "B: stored, keeps b1 c1 d3 e1");
-    rig_free(rig);
-}
-
-static void it_names_nothing_when_the_put_covers_all(void **state) {
-    (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
-    disk_holds(rig, "k", "c1=y over d3");
-    peer_puts(rig, 'B', "k", "b1=x over c1", PUT_NAME_KEPT);
-    says(rig, "disk: write k b1=x over c1 d3");
-    disk_done(rig);
-    says(rig, "B: stored"); /* d3 has left no value here */
-    rig_free(rig);
-}
-
-static void it_names_the_winner_that_the_put_lost_to(void **state) {
+static void a_put_that_loses_by_its_time_is_stored_in_the_context(void **state) {
     (void)state;
     struct rig *rig = rig_new((struct rig_options){.conflict = CONFLICT_LWW});
     disk_holds(rig, "k", "c1=y@+5");
-    peer_puts(rig, 'B', "k", "b1=x", PUT_NAME_KEPT);
+    peer_puts(rig, 'B', "k", "b1=x", 0);
     says(rig, "disk: write k c1=y over b1");
     disk_done(rig);
-    says(rig, "B: stored, keeps b1 c1");
+    says(rig, "B: stored");
     rig_free(rig);
 }
 
-/* What replaced the put already is not named: the put's second stamp would bring the older value back over it. */
-static void it_does_not_name_what_followed_the_put(void **state) {
+static void a_put_that_was_replaced_already_changes_nothing(void **state) {
     (void)state;
     struct rig *rig = rig_new((struct rig_options){0});
     disk_holds(rig, "k", "b2=newer");
-    peer_puts(rig, 'B', "k", "b1=old", PUT_NAME_KEPT);
+    peer_puts(rig, 'B', "k", "b1=old", 0);
     says(rig, "B: stored"); /* at once: there is nothing to write, and nothing on its way to the disk */
     disk_has(rig, "k", "b2=newer");
-    rig_free(rig);
-}
-
-/* Of two writers at once only one followed the put. The other's value is named with it. */
-static void it_names_what_stands_beside_the_put(void **state) {
-    (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
-    disk_holds(rig, "k", "b1=x & c1=y");
-    peer_puts(rig, 'B', "k", "b1=x", PUT_NAME_KEPT); /* sent twice, say */
-    says(rig, "B: stored, keeps b1 c1");
     rig_free(rig);
 }
 
@@ -221,11 +188,8 @@ static void answers_find_nobody_when_the_asker_is_gone(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_put_is_merged_with_what_is_here),
-        cmocka_unit_test(it_names_its_whole_context_when_it_keeps_a_value),
-        cmocka_unit_test(it_names_nothing_when_the_put_covers_all),
-        cmocka_unit_test(it_names_the_winner_that_the_put_lost_to),
-        cmocka_unit_test(it_does_not_name_what_followed_the_put),
-        cmocka_unit_test(it_names_what_stands_beside_the_put),
+        cmocka_unit_test(a_put_that_loses_by_its_time_is_stored_in_the_context),
+        cmocka_unit_test(a_put_that_was_replaced_already_changes_nothing),
         cmocka_unit_test(a_repair_is_merged_and_not_answered),
         cmocka_unit_test(a_read_is_answered_with_a_word_when_both_have_the_same),
         cmocka_unit_test(after_an_unclean_stop_its_absences_are_uninformed),

@@ -132,11 +132,11 @@ static void a_backed_up_replica_gets_only_the_writes_that_need_it(void **state) 
     budget_init_shared(&shared, MEMORY_LIMIT);
     budget.shared = &shared;
     for (int slow_count = 1; slow_count <= 2; slow_count++) {
-        struct rig *rig = rig_new((struct rig_options){.budget = budget});
+        struct rig *rig = rig_new_sloppy((struct rig_options){.budget = budget});
         rig_key(rig, "k", "ABC");
         client(rig, "PING");
         struct buffer *outputs[] = {back_up(rig, 'B'), slow_count == 2 ? back_up(rig, 'C') : NULL};
-        const struct view words[] = {VIEW("SET "), rig_key_name(rig, "k"), VIEW(" v\r\n")};
+        const struct view words[] = {VIEW("GRAMME.PUT "), rig_key_name(rig, "k"), VIEW(" v\r\n")};
         step_begin(rig);
         for (size_t i = 0; i < 3; i++) {
             assembly_input(&rig->assembly, rig->sessions[0], words[i], rig->moment);
@@ -154,7 +154,7 @@ static void a_backed_up_replica_gets_only_the_writes_that_need_it(void **state) 
         assert_int_equal(sent_count, slow_count - 1);
         disk_done(rig);
         answer(rig, receiver, "stored");
-        assert_string_equal(last_reply(rig, 0), "OK");
+        assert_string_equal(last_reply(rig, 0), "<a1>");
         node_free(rig, &shared);
     }
 }

@@ -8,7 +8,7 @@
 
 static void it_is_merged_and_answered_at_w(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     peer_operates(rig, 'B', true, "restore k x3=old & y1=other");
     says(rig, "disk: write k x3=old & y1=other", "B: put k x3=old & y1=other", "C: put k x3=old & y1=other");
     disk_done(rig);
@@ -20,7 +20,7 @@ static void it_is_merged_and_answered_at_w(void **state) {
 
 static void twice_is_once(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     disk_holds(rig, "k", "x3=old");
     peer_operates(rig, 'B', true, "restore k x3=old");
     says(rig, "disk: write k x3=old", "B: put k x3=old", "C: put k x3=old");
@@ -29,7 +29,7 @@ static void twice_is_once(void **state) {
 
 static void what_was_written_over_it_stays(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     disk_holds(rig, "k", "z1=new over x3");
     peer_operates(rig, 'B', true, "restore k x3=old");
     says(rig, "disk: write k z1=new over x3", "B: put k z1=new over x3", "C: put k z1=new over x3");
@@ -38,7 +38,7 @@ static void what_was_written_over_it_stays(void **state) {
 
 static void what_is_none_is_refused_and_nothing_is_written(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     client(rig, "GRAMME.RESTORE k garbage");
     says(rig, "client: -ERR the payload is not a valid record from a Gramme backup");
     rig_free(rig);
@@ -48,7 +48,7 @@ static void what_is_none_is_refused_and_nothing_is_written(void **state) {
 static void pages_and_counters_of_elements_are_refused(void **state) {
     (void)state;
     for (int is_split = 0; is_split < 2; is_split++) {
-        struct rig *rig = rig_new((struct rig_options){0});
+        struct rig *rig = rig_new_sloppy((struct rig_options){0});
         struct arena arena = {0};
         struct buffer bytes = {0};
         struct buffer command = {0};
@@ -76,7 +76,7 @@ static void pages_and_counters_of_elements_are_refused(void **state) {
 
 static void without_w_nodes_nothing_is_written(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     peer_dies(rig, 'B');
     peer_dies(rig, 'C');
     client(rig, "GRAMME.RESTORE k garbage");

@@ -13,6 +13,7 @@
 #include "transactions/commit/atomic_batch.h"
 #include "transactions/commit/redo.h"
 #include "transactions/transactions.h"
+#include "wire/commit_message.h"
 
 #include <stdio.h>
 
@@ -131,8 +132,17 @@ static void client_acts(struct soak *soak) {
 
 /* What a script told is a reply, and goes to its client as it is: there it must be one. */
 static const char *result_of(struct soak *soak, enum operation_kind kind) {
-    static const char *const any[] = {"done",       "done",    "done b1=x", "unchanged",
-                                      "noreplicas", "indoubt", "busy",      "noquorum"};
+    static const char *const any[] = {"done",
+                                      "done",
+                                      "done b1=x",
+                                      "unchanged",
+                                      "noreplicas",
+                                      "indoubt",
+                                      "busy",
+                                      "noquorum",
+                                      "logged done",
+                                      "noreplicas, no majority",
+                                      "noreplicas, no vote"};
     static const char *const of_script[] = {"done", "done", "noreplicas", "indoubt", "busy", "noquorum"};
     static const char *const of_hold[] = {"held b1=x, next b9", "held absent, next c9", "unchanged", "busy", "done"};
     if (kind == OPERATION_PROGRAM) {
@@ -142,9 +152,7 @@ static const char *result_of(struct soak *soak, enum operation_kind kind) {
 }
 
 static void peer_answers(struct soak *soak) {
-    static const char *const put[] = {
-        "stored",           "stored", "stored", "stored, keeps b2", "stored, keeps c7 d3!",
-        "stored, keeps b9", "failed", "refused"};
+    static const char *const put[] = {"stored", "stored", "stored", "failed", "refused"};
     static const char *const read[] = {"same", "same", "absent", "absent, uninformed", "failed", "refused"};
     struct rig *rig = soak->rig;
     if (rig->asked_count == 0) {
@@ -281,6 +289,9 @@ static void links_act(struct soak *soak) {
     case 1:
         rig->is_silent[peer - 'A'] = rng_chance(&soak->rng, 300000);
         break;
+    case 3:
+        rig->holds_acks = rng_chance(&soak->rng, 300000);
+        break;
     case 2: {
         struct fake_link *link = rig_link(rig, peer, 0, rng_chance(&soak->rng, 500000));
         if (link != NULL) {
@@ -345,22 +356,31 @@ static void forget_old_questions(struct rig *rig) {
     }
 }
 
-/* A redo record is retried until the peers take it and its deltas. They restart first, because a random frame may have
- * said that they are shutting down. */
-static void finish_redo_records(struct soak *soak) {
+/* A redo record is retried until the peers take it and its deltas, and a prepared entry waits until they tell its
+ * outcome. They restart first, because a random frame may have said that they are shutting down. */
+static void finish_commits(struct soak *soak) {
     struct rig *rig = soak->rig;
+    char aborted[32];
+    (void)snprintf(aborted, sizeof(aborted), "done, replies %c", STATUS_ABORTED);
     rig->peer_restarts++;
+    rig->holds_acks = false;
     for (uint32_t i = 1; i < rig->options.members; i++) {
         rig->is_silent[i] = false;
         peer_dies(rig, (char)('A' + i));
         peer_returns(rig, (char)('A' + i));
     }
-    for (int round = 0; round < 1000 && !list_empty(&rig->shard->redos->all); round++) {
+    /* An inherited entry has no request, and asks only now and then. */
+    for (int round = 0;
+         round < 50 ||
+         (round < 1000 && !(list_empty(&rig->shard->redos->all) && rig->shard->coordinator->requests.size == 0));
+         round++) {
         rig->asked_count = 0;
         pass_ms(rig, 100);
         for (size_t i = 0; i < rig->asked_count; i++) {
             disk_done(rig);
-            if (rig->asked[i].kind == MESSAGE_PUT || rig->asked[i].kind == MESSAGE_OPERATION) {
+            if (rig->asked[i].operation == OPERATION_ASK_LEADER) {
+                give_answer(rig, &rig->asked[i], aborted);
+            } else if (rig->asked[i].kind == MESSAGE_PUT || rig->asked[i].kind == MESSAGE_OPERATION) {
                 give_answer(rig, &rig->asked[i], rig->asked[i].kind == MESSAGE_PUT ? "stored" : "done");
             }
         }
@@ -394,7 +414,7 @@ static void run(uint64_t seed, struct rig_options options) {
     for (int i = 0; i < RIG_CLIENTS; i++) {
         assert_int_equal(soak.answered[i], soak.sent[i]);
     }
-    finish_redo_records(&soak);
+    finish_commits(&soak);
     assert_int_equal(rig->shard->coordinator->requests.size, 0);
     assert_int_equal(rig->shard->coordinator->key_locks.size, 0);
     assert_int_equal(rig->shard->atomic_batches->map.size, 0);
@@ -433,12 +453,18 @@ static void with_lesser_quorums_after_an_unclean_stop(void **state) {
         .read_quorum = 1, .write_quorum = 1, .was_unclean = true, .durability = DURABILITY_INTERVAL});
 }
 
+static void of_sloppy_requests(void **state) {
+    (void)state;
+    soak((struct rig_options){.members = 4, .is_sloppy = true});
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(of_three_members),
         cmocka_unit_test(of_four_members),
         cmocka_unit_test(with_greater_quorums_under_lww),
         cmocka_unit_test(with_lesser_quorums_after_an_unclean_stop),
+        cmocka_unit_test(of_sloppy_requests),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

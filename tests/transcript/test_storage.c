@@ -3,20 +3,20 @@
 
 static void a_set_waits_for_the_disk_to_tell_what_is_there(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
+    rig->agrees_with_reads = true;
     disk_holds(rig, "k", "b1=x");
     disk_slow(rig, "k");
     client(rig, "SET k v");
     says(rig, "disk: read k");
     disk_found(rig, "k");
-    says(rig, "disk: write k a1=v over b1", "B: put k a1=v over b1, name what you keep",
-         "C: put k a1=v over b1, name what you keep");
+    says(rig, "disk: write k a1=v over b1", "B: put k a1=v over b1", "C: put k a1=v over b1");
     rig_free(rig);
 }
 
 static void a_read_waits_for_the_own_disk_first(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     disk_holds(rig, "k", "b1=x");
     disk_slow(rig, "k");
     client(rig, "GET k");
@@ -32,39 +32,41 @@ static void a_read_waits_for_the_own_disk_first(void **state) {
 
 static void what_waits_for_a_key_goes_on_in_order(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
+
     disk_slow(rig, "k");
-    client_of(rig, 0, "SET k one");
-    client_of(rig, 1, "SET k two");
-    peer_puts(rig, 'B', "k", "b1=x", PUT_NAME_KEPT);
+    client_of(rig, 0, "GRAMME.PUT k one");
+    client_of(rig, 1, "GRAMME.PUT k two");
+    peer_puts(rig, 'B', "k", "b1=x", 0);
     peer_reads(rig, 'C', "k", "absent");
     says(rig, "disk: read k", "disk: read k", "disk: read k", "disk: read k");
     disk_found(rig, "k");
-    says(rig, "disk: write k a1=one", "disk: write k a2=two", "disk: write k a2=two & b1=x",
-         "B: put k a1=one, name what you keep", "B: put k a2=two, name what you keep",
-         "C: put k a1=one, name what you keep", "C: put k a2=two, name what you keep", "C: object a2=two & b1=x");
+    says(rig, "disk: write k a1=one", "disk: write k a1=one & a2=two", "disk: write k a1=one & a2=two & b1=x",
+         "B: put k a1=one", "B: put k a1=one & a2=two", "C: put k a1=one", "C: put k a1=one & a2=two",
+         "C: object a1=one & a2=two & b1=x");
     disk_done(rig);
-    says(rig, "B: stored, keeps a2 b1");
+    says(rig, "B: stored");
     rig_free(rig);
 }
 
 static void other_keys_pass_by_one_that_waits(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
+    rig->agrees_with_reads = true;
     rig_key(rig, "j", "ABC");
     disk_slow(rig, "k");
     client_of(rig, 0, "SET k v");
     says(rig, "disk: read k");
     client_of(rig, 1, "SET j w");
-    says(rig, "disk: write j a1=w", "B: put j a1=w, name what you keep", "C: put j a1=w, name what you keep");
+    says(rig, "disk: write j a1=w", "B: put j a1=w", "C: put j a1=w");
     rig_free(rig);
 }
 
 static void a_request_may_end_before_the_disk_answers(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     disk_slow(rig, "k");
-    client_of(rig, 0, "SET k v");
+    client_of(rig, 0, "GRAMME.PUT k v");
     client_of(rig, 1, "SET k w NX");
     rig_forget(rig);
     pass_ms(rig, 1000);
@@ -80,15 +82,17 @@ static void a_request_may_end_before_the_disk_answers(void **state) {
 
 static void an_unreadable_copy_is_not_an_absent_one(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     disk_unreadable(rig, "k");
     client(rig, "SET k v");
+    says(rig, "client: -IOERR this node cannot read its copy of the key");
+    client(rig, "GRAMME.PUT k v");
     says(rig, "client: -IOERR this node cannot read its copy of the key; nothing was written");
     client(rig, "GET k");
     says(rig, "client: -IOERR...");
     client(rig, "SET k v NX");
     says(rig, "client: -IOERR...");
-    peer_puts(rig, 'B', "k", "b1=x", PUT_NAME_KEPT);
+    peer_puts(rig, 'B', "k", "b1=x", 0);
     says(rig, "B: failed");
     peer_reads(rig, 'B', "k", NULL);
     says(rig, "B: failed");
@@ -97,7 +101,7 @@ static void an_unreadable_copy_is_not_an_absent_one(void **state) {
 
 static void a_damaged_copy_is_given_up_and_filled_by_the_others(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     disk_damaged(rig, "k");
     client(rig, "GET k");
     says(rig, "disk: remove k", "B: read k",
@@ -115,7 +119,7 @@ static void a_damaged_copy_is_given_up_and_filled_by_the_others(void **state) {
 /* Of a reading that started over, an answer to what was asked before says nothing: B's `same` was of what is gone. */
 static void an_answer_to_an_earlier_reading_is_none_to_this(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     disk_holds(rig, "k", "b1=x");
     client(rig, "SET k z XX");
     pass_ms(rig, 5);
@@ -127,14 +131,14 @@ static void an_answer_to_an_earlier_reading_is_none_to_this(void **state) {
     answer(rig, 'C', "absent");
     says_nothing(rig); /* B has not answered */
     answer(rig, 'B', "object b1=x");
-    says(rig, "disk: write k b1=x", "disk: write k a1=z over b1", "B: put k a1=z over b1, name what you keep",
-         "C: repair k b1=x", "C: put k a1=z over b1, name what you keep");
+    says(rig, "disk: write k b1=x", "disk: write k a1=z over b1", "B: put k a1=z over b1", "C: repair k b1=x",
+         "C: put k a1=z over b1");
     rig_free(rig);
 }
 
 static void what_is_gone_is_no_absence(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     disk_damaged(rig, "k");
     peer_reads(rig, 'B', "k", NULL);
     says(rig, "disk: remove k", "B: failed");
@@ -150,9 +154,9 @@ static void what_is_gone_is_no_absence(void **state) {
 
 static void others_puts_take_the_place_of_a_damaged_copy(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     disk_damaged(rig, "k");
-    peer_puts(rig, 'B', "k", "b1=x", PUT_NAME_KEPT);
+    peer_puts(rig, 'B', "k", "b1=x", 0);
     says(rig, "disk: remove k", "disk: write k b1=x");
     disk_done(rig);
     says(rig, "B: stored");
@@ -161,7 +165,7 @@ static void others_puts_take_the_place_of_a_damaged_copy(void **state) {
 
 static void an_unreadable_copy_after_waiting_is_one_too(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     disk_slow(rig, "k");
     client(rig, "SET k v");
     client_of(rig, 1, "GET k");
@@ -175,7 +179,7 @@ static void an_unreadable_copy_after_waiting_is_one_too(void **state) {
 
 static void a_record_that_does_not_decode_is_unreadable(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     disk_record_set(disk_record(&rig->disk, rig_key_name(rig, "k")), VIEW("rubbish"));
     client(rig, "GET k");
     says(rig, "client: -IOERR...");
@@ -184,23 +188,12 @@ static void a_record_that_does_not_decode_is_unreadable(void **state) {
     rig_free(rig);
 }
 
-/* It was stamped when the second round came: it may have landed, so IOERR's "nothing was written" is not for it. */
-static void an_unreadable_copy_in_the_second_round_leaves_a_doubt(void **state) {
-    (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
-    client(rig, "SET k v");
-    rig_forget(rig);
-    disk_unreadable(rig, "k");
-    answer(rig, 'B', "stored, keeps b1");
-    says(rig, "client: -INDOUBT...");
-    rig_free(rig);
-}
-
 /* ---- durability ---- */
 
 static void a_store_that_stopped_stamps_nothing(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
+    rig->agrees_with_reads = true;
     rig->disk.has_stopped = true;
     client(rig, "SET k v");
     says(rig, "disk: refuses write k a1=v", "client: -IOERR...");
@@ -210,7 +203,8 @@ static void a_store_that_stopped_stamps_nothing(void **state) {
 
 static void a_node_whose_store_stopped_hands_writes_on(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
+    rig->agrees_with_reads = true;
     rig->disk.has_stopped = true;
     client(rig, "SET k v");
     says(rig, "disk: refuses write k a1=v", "client: -IOERR...");
@@ -221,7 +215,8 @@ static void a_node_whose_store_stopped_hands_writes_on(void **state) {
 
 static void a_write_that_fails_later_does_not_count(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
+    rig->agrees_with_reads = true;
     client(rig, "SET k v");
     rig_forget(rig);
     disk_fails(rig);
@@ -235,7 +230,8 @@ static void a_write_that_fails_later_does_not_count(void **state) {
 
 static void a_write_that_fails_here_and_at_another_is_in_doubt(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
+    rig->agrees_with_reads = true;
     client(rig, "SET k v");
     rig_forget(rig);
     disk_fails(rig);
@@ -246,7 +242,7 @@ static void a_write_that_fails_here_and_at_another_is_in_doubt(void **state) {
 
 static void a_replica_answers_when_its_write_is_durable(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     peer_puts(rig, 'B', "k", "b1=x", 0);
     says(rig, "disk: write k b1=x");
     pass_ms(rig, 50);
@@ -259,7 +255,7 @@ static void a_replica_answers_when_its_write_is_durable(void **state) {
 /* The object is here already, but perhaps not on the disk yet: "stored" means durable. */
 static void a_replica_that_has_it_already_waits_for_what_was_written_before(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     peer_puts(rig, 'B', "k", "b1=x", 0);
     peer_puts(rig, 'C', "k", "b1=x", 0);
     says(rig, "disk: write k b1=x");
@@ -272,7 +268,7 @@ static void a_replica_that_has_it_already_waits_for_what_was_written_before(void
 
 static void a_replica_whose_disk_fails_says_so(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     peer_puts(rig, 'B', "k", "b1=x", 0);
     rig_forget(rig);
     disk_fails(rig);
@@ -287,7 +283,7 @@ static void a_replica_whose_disk_fails_says_so(void **state) {
 /* Siblings that stay lie in the record that the write replaces: a storage that frees it at once must do no harm. */
 static void objects_survive_the_record_they_were_read_from(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     disk_holds(rig, "k", "b1=x*5000 & c1=y*300");
     client(rig, "GRAMME.PUT k v");
     says(rig, "disk: write k a1=v & b1=x*5000 & c1=y*300", "B: put k a1=v", "C: put k a1=v");
@@ -295,9 +291,8 @@ static void objects_survive_the_record_they_were_read_from(void **state) {
     rig_forget(rig);
     answer_nth(rig, 'B', 1, "same");
     says(rig, "disk: write k a1=v~5000 & b1=x*5000~5000 & c1=y*300~5000",
-         "B: put k a1=v~5000 & b1=x*5000~5000 & c1=y*300~5000, name what you keep",
-         "C: put k a1=v~5000 & b1=x*5000~5000 & c1=y*300~5000, name what you keep");
-    peer_puts(rig, 'B', "k", "d1=z", PUT_NAME_KEPT);
+         "B: put k a1=v~5000 & b1=x*5000~5000 & c1=y*300~5000", "C: put k a1=v~5000 & b1=x*5000~5000 & c1=y*300~5000");
+    peer_puts(rig, 'B', "k", "d1=z", 0);
     says(rig, "disk: write k a1=v~5000 & b1=x*5000~5000 & c1=y*300~5000 & d1=z");
     rig_free(rig);
 }
@@ -305,7 +300,7 @@ static void objects_survive_the_record_they_were_read_from(void **state) {
 /* With nobody else to ask, each look at it would be a loss after which the reading begins again. */
 static void a_damaged_record_that_cannot_be_removed_is_an_error(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){.members = 1, .replicas = 1});
+    struct rig *rig = rig_new_sloppy((struct rig_options){.members = 1, .replicas = 1});
     disk_damaged(rig, "k");
     rig->disk.has_stopped = true;
     client(rig, "GET k");
@@ -329,7 +324,6 @@ int main(void) {
         cmocka_unit_test(others_puts_take_the_place_of_a_damaged_copy),
         cmocka_unit_test(an_unreadable_copy_after_waiting_is_one_too),
         cmocka_unit_test(a_record_that_does_not_decode_is_unreadable),
-        cmocka_unit_test(an_unreadable_copy_in_the_second_round_leaves_a_doubt),
         cmocka_unit_test(a_store_that_stopped_stamps_nothing),
         cmocka_unit_test(a_write_that_fails_later_does_not_count),
         cmocka_unit_test(a_write_that_fails_here_and_at_another_is_in_doubt),

@@ -6,7 +6,7 @@
 
 /* The first INCR has the key to itself, and the others come while it is being written. */
 static struct rig *rig_with_a_crowd(const char *second, const char *third, const char *fourth) {
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     client_of(rig, 0, "INCR k");
     says(rig, "B: read k");
     answer(rig, 'B', "absent");
@@ -47,7 +47,7 @@ static void when_the_put_is_in_doubt_so_are_all(void **state) {
 
 static void a_batch_ends_at_the_time_limit_of_a_retried_follower(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     rig_key(rig, "j", "ABC");
     pass_ms(rig, 10000);
     client_of(rig, 1, "INCR k");
@@ -59,7 +59,7 @@ static void a_batch_ends_at_the_time_limit_of_a_retried_follower(void **state) {
     disk_done(rig);
     answer(rig, 'B', "stored");
     answer(rig, 'B', "same");
-    client_of(rig, 0, "SET j v");
+    client_writes(rig, 0, "SET j v");
     pass_ms(rig, 900);
     disk_done_first(rig);
     answer_nth(rig, 'B', 4, "stored"); /* B makes progress with j, so the batch would go on waiting for it */
@@ -120,7 +120,7 @@ static void reads_are_passed_over_and_see_what_was_written(void **state) {
 /* Or thousands of copies of it would lie in memory. */
 static void few_go_together_on_a_large_value(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     disk_holds(rig, "k", "b1=x*1100000");
     client_of(rig, 0, "APPEND k a");
     says(rig, "B: read k");
@@ -192,7 +192,7 @@ static void who_changes_nothing_is_told_so_when_the_others_are_written(void **st
 /* Two who pop are given two items, though neither is taken yet; and then both are taken at once. */
 static void who_pops_goes_with_who_pushes(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     client_of(rig, 0, "RPUSH q w");
     client_of(rig, 1, "RPUSH q x");
     client_of(rig, 2, "BLPOP q 0");
@@ -218,7 +218,7 @@ static void who_pops_goes_with_who_pushes(void **state) {
 /* The first that waits has read as soon as it begins, and must find the others behind it then. */
 static void those_that_wait_go_together_where_one_owner_is_enough_to_read(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){.read_quorum = 1});
+    struct rig *rig = rig_new_sloppy((struct rig_options){.read_quorum = 1});
     client_of(rig, 0, "INCR k");
     says(rig, "disk: write k a1=(+1)", "B: put k a1=(+1)", "C: put k a1=(+1)");
     client_of(rig, 1, "INCRBY k 10");
@@ -234,7 +234,8 @@ static void those_that_wait_go_together_where_one_owner_is_enough_to_read(void *
 }
 
 static struct rig *rig_of_one_node(void) {
-    struct rig *rig = rig_new((struct rig_options){.members = 1, .replicas = 1, .read_quorum = 1, .write_quorum = 1});
+    struct rig *rig =
+        rig_new_sloppy((struct rig_options){.members = 1, .replicas = 1, .read_quorum = 1, .write_quorum = 1});
     client_of(rig, 0, "INCR k");
     says(rig, "disk: write k a1=(+1)");
     return rig;
@@ -272,7 +273,7 @@ static void the_line_goes_on_behind_one_that_ends_as_it_begins(void **state) {
 /* Without a context the field's old value stays as a sibling, and the reply is the context of the new one. */
 static void a_versioned_field_write_in_a_batch_keeps_siblings_and_gets_its_context(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     client_of(rig, 0, "HSET k f old");
     client_of(rig, 1, "HSET k g other");
     client_of(rig, 2, "GRAMME.HSET k f new");

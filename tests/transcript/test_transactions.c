@@ -23,29 +23,20 @@ static void client_executes(struct rig *rig, const char *first, const char *seco
     client(rig, "EXEC");
 }
 
-#define RECORD_IS_SENT "B: operation write-redo k, hopped", "C: operation write-redo k, hopped"
-#define RECORD_IS_DROPPED                                                                                              \
-    "disk: remove redo record", "B: operation drop-redo k, hopped", "C: operation drop-redo k, hopped"
-
 /* ---- EXEC ---- */
 
-static void exec_reads_its_keys_and_writes_them_in_one_step(void **state) {
+static void a_transaction_in_one_partition_is_one_entry(void **state) {
     (void)state;
     struct rig *rig = with_two_keys((struct rig_options){0});
     disk_holds(rig, "k", "b1=x");
+    client(rig, "GET k");
+    rig->shows_log = rig->holds_acks = true;
     client_executes(rig, "APPEND k y", "SET j w");
-    says(rig, "B: read k", "B: read j");
-    answer(rig, 'B', "same");
-    says_nothing(rig);
-    answer(rig, 'B', "absent");
-    says(rig, "disk: write k a1=xy over b1", "disk: write j aa1=w", "B: group of put k a1=xy over b1 and put j aa1=w",
-         "C: group of put k a1=xy over b1 and put j aa1=w");
-    disk_done(rig);
-    says_nothing(rig);
-    answer(rig, 'B', "stored");
-    says_nothing(rig); /* the other key is durable at one node */
-    answer(rig, 'B', "stored");
-    says(rig, "client: [:2, OK]");
+    says(rig, "disk: write log record", "B: append write k a1=xy over b1 j aa1=w",
+         "C: append write k a1=xy over b1 j aa1=w");
+    rig->shows_log = false;
+    peer_acks(rig, 'B');
+    says(rig, "disk: write k a1=xy over b1", "disk: write j aa1=w", "client: [:2, OK]");
     rig_free(rig);
 }
 
@@ -53,17 +44,12 @@ static void rename_is_a_transaction(void **state) {
     (void)state;
     struct rig *rig = with_two_keys((struct rig_options){0});
     disk_holds(rig, "k", "b1=x");
+    rig->shows_log = true;
     client(rig, "RENAME k j");
-    says(rig, "B: read k", "B: read j");
-    answer(rig, 'B', "same");
-    answer(rig, 'B', "absent");
-    says(rig, "disk: write k a1=(deleted) over b1", "disk: write j aa1=x",
-         "B: group of put k a1=(deleted) over b1 and put j aa1=x",
-         "C: group of put k a1=(deleted) over b1 and put j aa1=x");
-    disk_done(rig);
-    answer(rig, 'B', "stored");
-    answer(rig, 'B', "stored");
-    says(rig, "client: OK");
+    assert_true(was_said(rig, "B: append write k a1=(deleted) over b1 j aa1=x\n"));
+    assert_string_equal(last_reply(rig, 0), "OK");
+    disk_has(rig, "k", "a1=(deleted) over b1");
+    disk_has(rig, "j", "aa1=x");
     rig_free(rig);
 }
 
@@ -72,14 +58,11 @@ static void a_key_that_another_serves_is_held_there(void **state) {
     struct rig *rig = rig_new((struct rig_options){0});
     rig_key(rig, "j", "BCA");
     client_executes(rig, "APPEND k y", "APPEND j w");
-    says(rig, "B: read k", "B: operation hold j, hopped");
-    answer(rig, 'B', "absent");
+    says(rig, "B: operation hold j, hopped");
     answer(rig, 'B', "held b1=v, next b2");
-    says(rig, "disk: write redo record", "disk: write k a1=y", "disk: write j b2=vw", RECORD_IS_SENT);
-    disk_done(rig);
-    says_nothing(rig);
+    says(rig, "B: operation prepare j b2=vw, hopped");
     answer(rig, 'B', "done");
-    says(rig, RECORD_IS_DROPPED, "client: [:1, :2]");
+    says(rig, "B: operation commit, hopped", "client: [:1, :2]", "disk: write k a1=y");
     rig_free(rig);
 }
 
@@ -89,18 +72,18 @@ static void a_key_of_another_shard_is_held_there(void **state) {
     rig_key_of_shard(rig, "i", "ABC", 0);
     rig_key_of_shard(rig, "j", "ABC", 1);
     client_executes(rig, "GET i", "APPEND j w");
-    says(rig, "B: read i", "shard 1: operation hold j");
-    answer(rig, 'B', "absent");
+    says(rig, "shard 1: operation hold j");
+
     mail_answers(rig, 1, "held b1=v, next b2");
-    says(rig, "shard 1: operation settle j b2=vw");
+    says(rig, "shard 1: operation prepare j b2=vw");
     mail_answers(rig, 1, "done");
-    says(rig, "client: [(nil), :2]");
+    says(rig, "shard 1: operation commit", "client: [(nil), :2]");
     rig_free(rig);
 }
 
 static void a_read_in_line_behind_a_transaction_passes_once_that_holds_the_key(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){.read_quorum = 1});
+    struct rig *rig = rig_new_sloppy((struct rig_options){.read_quorum = 1});
     rig_key(rig, "j", "BCA");
     client_of(rig, 1, "APPEND k x");
     client_executes(rig, "APPEND k y", "APPEND j w");
@@ -118,20 +101,14 @@ static void who_is_refused_a_key_lets_go_and_waits_for_it_alone(void **state) {
     rig_key(rig, "j", "BCA");
     client_executes(rig, "APPEND k y", "APPEND j w");
     rig_forget(rig);
-    answer(rig, 'B', "absent");
-    says_nothing(rig);
     client_of(rig, 1, "SET k z");
     says_nothing(rig);
     answer(rig, 'B', "unchanged");
-    says(rig, "disk: write k a1=z", "B: put k a1=z, name what you keep", "B: operation hold j, alone, hopped",
-         "C: put k a1=z, name what you keep");
-    disk_done(rig);
-    answer(rig, 'B', "stored");
-    says(rig, "client 1: OK");
+    says(rig, "B: operation hold j, alone, hopped", "disk: write k a1=z", "client 1: OK");
     answer(rig, 'B', "held b1=v, next b2");
-    says(rig, "B: read k");
-    answer(rig, 'B', "same");
-    says(rig, "disk: write redo record", "disk: write k a2=zy", "disk: write j b2=vw", RECORD_IS_SENT);
+    says(rig, "B: operation prepare j b2=vw, hopped");
+    answer(rig, 'B', "done");
+    disk_has(rig, "k", "a2=zy");
     rig_free(rig);
 }
 
@@ -141,16 +118,18 @@ static void what_was_written_nowhere_begins_anew(void **state) {
     struct rig *rig = rig_new((struct rig_options){0});
     rig_key(rig, "j", "BCA");
     client_executes(rig, "GET k", "APPEND j w");
-    answer(rig, 'B', "absent");
+
     answer(rig, 'B', "held b1=v, next b2");
     rig_forget(rig);
     answer(rig, 'B', "unchanged");
-    says(rig, "B: read k", "B: operation hold j, hopped");
-    answer(rig, 'B', "absent");
-    answer(rig, 'B', "held b3=new, next b4");
-    says(rig, "B: operation settle j b4=neww, hopped");
+    says(rig, "B: operation abort, hopped", "B: operation settle j as it is, hopped", "B: operation hold j, hopped");
     answer(rig, 'B', "done");
-    says(rig, "client: [(nil), :4]");
+    answer(rig, 'B', "done");
+
+    answer(rig, 'B', "held b3=new, next b4");
+    says(rig, "B: operation prepare j b4=neww, hopped");
+    answer(rig, 'B', "done");
+    says(rig, "B: operation commit, hopped", "client: [(nil), :4]");
     rig_free(rig);
 }
 
@@ -160,11 +139,11 @@ static void what_was_settled_too_late_is_let_go(void **state) {
     struct rig *rig = rig_new((struct rig_options){0});
     rig_key(rig, "j", "BCA");
     client_executes(rig, "GET k", "APPEND j w");
-    answer(rig, 'B', "absent");
+
     answer(rig, 'B', "held b1=v, next b2");
     rig_forget(rig);
     answer(rig, 'B', "noreplicas");
-    says(rig, "B: operation settle j as it is, hopped", "B: read k", "B: operation hold j, hopped");
+    says(rig, "B: operation abort, hopped", "B: operation settle j as it is, hopped", "B: operation hold j, hopped");
     rig_free(rig);
 }
 
@@ -176,16 +155,17 @@ static void what_cannot_be_written_is_tried_again_after_a_rest(void **state) {
     client(rig, "EVAL return(redis.call('append',KEYS[2],'w')) 2 k j");
     for (int attempt = 0; attempt < 2; attempt++) {
         pass_ms(rig, 1);
-        answer(rig, 'B', "absent");
+
         answer(rig, 'B', "held b1=v, next b2");
         rig_forget(rig);
         answer(rig, 'B', "noreplicas");
         assert_int_equal(was_said(rig, "B: operation hold j"), attempt == 0);
-        answer(rig, 'B', "done"); /* it has let go */
+        answer(rig, 'B', "done"); /* it has aborted */
+        answer(rig, 'B', "done"); /* and let go */
     }
     rig_forget(rig);
     pass_ms(rig, 5);
-    says(rig, "B: read k", "B: operation hold j, hopped");
+    says(rig, "B: operation hold j, hopped");
     rig_free(rig);
 }
 
@@ -195,9 +175,10 @@ static void whose_time_ends_while_it_rests_is_told_what_was_in_its_way(void **st
     rig_key(rig, "j", "BCA");
     client(rig, "EVAL return(redis.call('append',KEYS[2],'w')) 2 k j");
     for (int attempt = 0; attempt < 1000 && !was_said(rig, "client: "); attempt++) {
-        answer(rig, 'B', "absent");
+
         answer(rig, 'B', "held b1=v, next b2");
         answer(rig, 'B', "noreplicas");
+        answer(rig, 'B', "done");
         answer(rig, 'B', "done");
         rig->asked_count = attempt > 0 ? 0 : rig->asked_count; /* the second follows at once */
         rig_forget(rig);
@@ -213,7 +194,7 @@ static void what_a_flush_came_between_begins_anew(void **state) {
     struct rig *rig = rig_new((struct rig_options){0});
     rig_key(rig, "j", "BCA");
     client_executes(rig, "APPEND k y", "APPEND j w");
-    answer(rig, 'B', "absent");
+
     peer_questions(rig, 'C', QUESTION_FLUSH_ASK, 0);
     peer_questions(rig, 'C', QUESTION_FLUSH_HOLD, 400);
     rig_forget(rig);
@@ -221,41 +202,28 @@ static void what_a_flush_came_between_begins_anew(void **state) {
     says(rig, "B: operation settle j as it is, hopped");
     answer(rig, 'B', "done");
     pass_ms(rig, 5);
-    answer(rig, 'B', "absent");
+
     answer(rig, 'B', "held b1=v, next b2");
-    says(rig, "B: read k", "B: operation hold j, hopped", "B: operation settle j as it is, hopped");
+    says(rig, "B: operation hold j, hopped", "B: operation settle j as it is, hopped");
     answer(rig, 'B', "done");
     peer_questions(rig, 'C', QUESTION_FLUSH_DO, 400); /* here, but B may not know yet */
     pass_ms(rig, 5);
-    answer(rig, 'B', "absent");
+
     rig_forget(rig);
     answer(rig, 'B', "held b1=v, next b2");
     says(rig, "B: operation settle j as it is, hopped");
     answer(rig, 'B', "done");
     pass_ms(rig, 5);
-    answer(rig, 'B', "absent");
+
     rig_forget(rig);
     answer(rig, 'B', "held absent, next b2");
-    says(rig, "disk: write redo record", "disk: write k a1=y", RECORD_IS_SENT);
-    rig_free(rig);
-}
-
-static void the_batch_of_a_lost_holder_is_finished_from_its_record(void **state) {
-    (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
-    rig_key(rig, "j", "BCA");
-    client_executes(rig, "GET k", "APPEND j w");
-    answer(rig, 'B', "absent");
-    answer(rig, 'B', "held b1=v, next b2");
-    rig_forget(rig);
-    peer_dies(rig, 'B');
-    says(rig, "disk: write redo record", "C: operation store-redo j, hopped");
+    says(rig, "B: operation prepare j b2!=w, hopped");
     rig_free(rig);
 }
 
 static void a_key_whose_holder_is_lost_before_is_held_at_the_next(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     rig_key(rig, "j", "BCA");
     client_executes(rig, "GET k", "APPEND j w");
     rig_forget(rig);
@@ -312,21 +280,6 @@ static void only_sets_are_done_without_a_read_quorum(void **state) {
 
 /* ---- GROUP ---- */
 
-static void a_fallback_takes_the_group_of_whom_it_stands_for(void **state) {
-    (void)state;
-    struct rig *rig = with_two_keys((struct rig_options){.members = 4});
-    peer_dies(rig, 'C');
-    client_executes(rig, "APPEND k y", "APPEND j w");
-    for (int i = 0; i < 2; i++) {
-        answer(rig, 'D', "absent, uninformed");
-        rig_forget(rig);
-        answer(rig, 'B', "absent");
-    }
-    says(rig, "disk: write k a1=y", "disk: write j aa1=w", "B: group of put k a1=y and put j aa1=w",
-         "D: group of hint k a1=y, for C and hint j aa1=w, for C");
-    rig_free(rig);
-}
-
 static void a_group_is_taken_as_a_whole_when_all_its_keys_are_at_hand(void **state) {
     (void)state;
     struct rig *rig = with_two_keys((struct rig_options){0});
@@ -345,7 +298,7 @@ static void a_group_is_taken_as_a_whole_when_all_its_keys_are_at_hand(void **sta
 /* Else it would hold the key for nobody, once it goes on. */
 static void a_holder_that_has_fallen_silent_is_told_to_let_go(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     rig_key(rig, "j", "BCA");
     rig_key(rig, "i", "CAB");
     client(rig, "MULTI");
@@ -370,7 +323,7 @@ static void a_holder_that_has_fallen_silent_is_told_to_let_go(void **state) {
 /* It stood still, and was given up meanwhile. */
 static void who_holds_a_key_too_late_is_told_to_let_go(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     rig_key(rig, "j", "BCA");
     client_executes(rig, "GET k", "APPEND j w");
     says(rig, "B: read k", "B: operation hold j, hopped");
@@ -390,7 +343,7 @@ static void who_holds_a_key_too_late_is_told_to_let_go(void **state) {
 
 static void scripts_that_wait_for_a_key_run_as_one_write(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     client(rig, INCR);
     says(rig, "B: read k");
     client_of(rig, 1, INCR);
@@ -415,22 +368,14 @@ static void a_script_that_uses_another_key_is_run_again_with_both(void **state) 
     struct rig *rig = rig_new((struct rig_options){0});
     rig_key(rig, "j", "ABC");
     client(rig, "EVAL return(redis.call('append',KEYS[1],'y')..redis.call('append',ARGV[1],'w')) 1 k j");
-    says(rig, "B: read k");
-    answer(rig, 'B', "absent");
-    says(rig, "B: read k", "B: read j"); /* nothing was written */
-    answer(rig, 'B', "absent");
-    answer(rig, 'B', "absent");
-    says(rig, "disk: write redo record", "disk: write k a1=y", "disk: write j aa1=w", RECORD_IS_SENT);
-    disk_done(rig);
-    answer(rig, 'B', "done");
-    says(rig, RECORD_IS_DROPPED, "client: 11");
+    says(rig, "client: 11", "disk: write j a1=w", "disk: write k aa1=y");
     rig_free(rig);
 }
 
 /* Large values take turns, and it gives its own back. */
 static void a_large_script_that_uses_another_key_is_run_again_too(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     rig_key(rig, "j", "ABC");
     client(rig, "EVAL return(redis.call('strlen',ARGV[1])..#ARGV[2]) 1 k j x*2000000");
     says(rig, "B: read k");
@@ -443,7 +388,7 @@ static void a_large_script_that_uses_another_key_is_run_again_too(void **state) 
     rig_free(rig);
 }
 
-/* A node alone answers itself at once: each ends within the one before it. Client 2 is refused both keys and waits for
+/* A node alone answers itself at once: each ends before the next begins. Client 2 is refused both keys and waits for
  * j alone, so it comes to k behind client 3. */
 static void who_waits_for_a_key_is_served_in_order(void **state) {
     (void)state;
@@ -461,27 +406,9 @@ static void who_waits_for_a_key_is_served_in_order(void **state) {
     client_of(rig, 3, INCR);
     rig_forget(rig);
     disk_found(rig, "k");
-    says(rig, "disk: write k a1=(+1)", "disk: write j aa1=y", "disk: write k a2=(+2)", "disk: write k a3=(+3)",
-         "disk: write j aa2=yz", "disk: write k a4=(+4)", "client: :1", "client 1: [:1, :2, y]", "client 2: 32",
-         "client 3: :4");
-    rig_free(rig);
-}
-
-static void a_group_that_is_written_within_another_is_sent_by_itself(void **state) {
-    (void)state;
-    struct rig *rig = with_two_keys((struct rig_options){.read_quorum = 1, .write_quorum = 1});
-    rig_key_beside(rig, "i", "k");
-    rig->disk.writes_at_once = true;
-    disk_slow(rig, "k");
-    client(rig, "WATCH j"); /* so that the transactions meet at the locks, and not in the queue */
-    client_executes(rig, "APPEND k x", "APPEND j x");
-    client_of(rig, 1, "EVAL return(redis.call('append',KEYS[1],'y')..redis.call('append',KEYS[2],'y')) 2 k i");
-    rig_forget(rig);
-    disk_found(rig, "k");
-    says(rig, "disk: write k a1=x", "disk: write k a2=xy", "disk: write i aa1=y", "disk: write j aaa1=x",
-         "B: group of put k a2=xy and put i aa1=y", "B: group of put k a1=x and put j aaa1=x",
-         "C: group of put k a2=xy and put i aa1=y", "C: group of put k a1=x and put j aaa1=x", "client: [:1, :1]",
-         "client 1: 21");
+    says(rig, "disk: write k a1=(+1)", "client: :1", "disk: write j aa1=y", "disk: write k a2=(+2)",
+         "client 1: [:1, :2, y]", "disk: write k a3=(+3)", "disk: write j aa2=yz", "client 2: 32",
+         "disk: write k a4=(+4)", "client 3: :4");
     rig_free(rig);
 }
 
@@ -492,24 +419,21 @@ static void exec_does_nothing_once_a_watched_key_was_written(void **state) {
     struct rig *rig = with_two_keys((struct rig_options){0});
     disk_holds(rig, "k", "b1=x");
     client(rig, "WATCH k");
-    says(rig, "B: read k");
-    answer(rig, 'B', "same");
+
     says(rig, "client: OK");
     client(rig, "MULTI");
     client(rig, "SET j v");
     rig_forget(rig);
     disk_holds(rig, "k", "b2=x");
     client(rig, "EXEC");
-    says(rig, "B: read j", "B: read k");
-    answer(rig, 'B', "absent");
-    answer(rig, 'B', "same");
+
     says(rig, "client: (nil)");
     rig_free(rig);
 }
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(exec_reads_its_keys_and_writes_them_in_one_step),
+        cmocka_unit_test(a_transaction_in_one_partition_is_one_entry),
         cmocka_unit_test(rename_is_a_transaction),
         cmocka_unit_test(a_key_that_another_serves_is_held_there),
         cmocka_unit_test(a_key_of_another_shard_is_held_there),
@@ -519,11 +443,9 @@ int main(void) {
         cmocka_unit_test(what_cannot_be_written_is_tried_again_after_a_rest),
         cmocka_unit_test(whose_time_ends_while_it_rests_is_told_what_was_in_its_way),
         cmocka_unit_test(what_a_flush_came_between_begins_anew),
-        cmocka_unit_test(the_batch_of_a_lost_holder_is_finished_from_its_record),
         cmocka_unit_test(a_key_whose_holder_is_lost_before_is_held_at_the_next),
         cmocka_unit_test(reads_are_locked_without_a_write_quorum),
         cmocka_unit_test(only_sets_are_done_without_a_read_quorum),
-        cmocka_unit_test(a_fallback_takes_the_group_of_whom_it_stands_for),
         cmocka_unit_test(a_group_is_taken_as_a_whole_when_all_its_keys_are_at_hand),
         cmocka_unit_test(a_holder_that_has_fallen_silent_is_told_to_let_go),
         cmocka_unit_test(who_holds_a_key_too_late_is_told_to_let_go),
@@ -532,7 +454,6 @@ int main(void) {
         cmocka_unit_test(a_script_that_uses_another_key_is_run_again_with_both),
         cmocka_unit_test(a_large_script_that_uses_another_key_is_run_again_too),
         cmocka_unit_test(who_waits_for_a_key_is_served_in_order),
-        cmocka_unit_test(a_group_that_is_written_within_another_is_sent_by_itself),
         cmocka_unit_test(exec_does_nothing_once_a_watched_key_was_written),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -48,20 +48,23 @@ static void every_replica_swaps_the_staged_tree_in(void **state) {
     group_free(group);
 }
 
-static void a_replica_without_the_tree_applies_nothing_of_the_commit(void **state) {
+static void a_replica_without_the_tree_keeps_its_old_destination(void **state) {
     (void)state;
     struct group *group = group_with_source();
-    group->holds[MESSAGE_GROUP] = true;
+    group->holds[MESSAGE_PUT] = true;
+    rig_forget(group_rig(group, 'A'));
     client(group_rig(group, 'A'), "RENAME from to");
     group_run(group, 50);
     assert_int_equal(count_at(group, 'A', "to"), FIELDS);
-    group_deliver(group, 'B', MESSAGE_GROUP);
+    group_deliver(group, 'B', MESSAGE_PUT);
+    group_run(group, 50);
+    group_deliver(group, 'B', MESSAGE_PUT); /* the deletion of the source */
     assert_string_equal(group_reply(group, 'A', 0), "OK");
     group_run(group, 5000); /* the lease of C's tree ends */
-    group_deliver(group, 'C', MESSAGE_GROUP);
+    group_deliver(group, 'C', MESSAGE_PUT);
     assert_int_equal(count_at(group, 'C', "to"), 1);
-    assert_int_equal(count_at(group, 'C', "from"), FIELDS);
-    group->holds[MESSAGE_GROUP] = false;
+
+    group->holds[MESSAGE_PUT] = false;
     expect(group, 'C', "HLEN to", ":60");
     group_free(group);
 }
@@ -69,7 +72,7 @@ static void a_replica_without_the_tree_applies_nothing_of_the_commit(void **stat
 static void an_addition_that_the_commit_has_not_seen_survives(void **state) {
     (void)state;
     struct group *group = group_with_source();
-    group->holds[MESSAGE_GROUP] = true;
+    group->holds[MESSAGE_PUT] = true;
     client(group_rig(group, 'A'), "RENAME from to");
     group_run(group, 50);
     peer_dies(group_rig(group, 'B'), 'A');
@@ -78,7 +81,7 @@ static void an_addition_that_the_commit_has_not_seen_survives(void **state) {
     expect(group, 'B', "HSETNX to concurrent 1", ":1");
     group->held_for = 0;
     group_connect(group, 'A', "BC");
-    group_deliver(group, 'C', MESSAGE_GROUP);
+    group_deliver(group, 'C', MESSAGE_PUT);
     assert_int_equal(count_at(group, 'C', "to"), FIELDS + 1);
     expect(group, 'C', "HMGET to 7 old concurrent", "[v7, (nil), 1]");
     group_free(group);
@@ -100,7 +103,7 @@ static void replacing_a_key_again_and_again_keeps_its_context_short(void **state
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_replica_swaps_the_staged_tree_in),
-        cmocka_unit_test(a_replica_without_the_tree_applies_nothing_of_the_commit),
+        cmocka_unit_test(a_replica_without_the_tree_keeps_its_old_destination),
         cmocka_unit_test(an_addition_that_the_commit_has_not_seen_survives),
         cmocka_unit_test(replacing_a_key_again_and_again_keeps_its_context_short),
     };

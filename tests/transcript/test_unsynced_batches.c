@@ -10,7 +10,7 @@
 #include "wire/region_message.h"
 
 static struct rig *with_two_keys(struct rig_options options) {
-    struct rig *rig = rig_new(options);
+    struct rig *rig = rig_new_sloppy(options);
     rig_key_beside(rig, "j", "k");
     pass_ms(rig, 4000); /* all Merkle trees are built */
     rig_forget(rig);
@@ -154,7 +154,7 @@ static void a_bootstrap_waits(void **state) {
 static void a_catch_up_copies_no_part_of_an_unsynced_write(void **state) {
     (void)state;
     enum { FIELDS = 60 };
-    struct group *group = group_new((struct rig_options){0});
+    struct group *group = group_new_sloppy((struct rig_options){0});
     struct rig *a = group_rig(group, 'A');
     struct rig *c = group_rig(group, 'C');
     for (int field = 0; field < FIELDS; field++) {

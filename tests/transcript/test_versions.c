@@ -4,7 +4,7 @@
 
 static void a_put_without_context_stays_beside_what_is_there(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     disk_holds(rig, "k", "b1=x");
     client(rig, "GRAMME.PUT k v");
     says(rig, "disk: write k a1=v & b1=x", "B: put k a1=v & b1=x", "C: put k a1=v & b1=x");
@@ -16,7 +16,7 @@ static void a_put_without_context_stays_beside_what_is_there(void **state) {
 
 static void a_put_replaces_what_its_context_has_seen(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     disk_holds(rig, "k", "b1=x & c1=y & d1=z");
     client(rig, "GRAMME.PUT k v CONTEXT %s", token(rig, "k", "b1 d1"));
     says(rig, "disk: write k a1=v & c1=y over b1 d1", "B: put k a1=v & c1=y over b1 d1",
@@ -30,9 +30,9 @@ static void a_put_replaces_what_its_context_has_seen(void **state) {
 /* The writer's second put, over its first alone: what the node did in between is not in its context. */
 static void the_own_dot_is_answered_detached(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     rig->disk.writes_at_once = true;
-    client(rig, "SET k other");
+    client_writes(rig, 0, "SET k other");
     answer(rig, 'B', "stored");
     rig_forget(rig);
     client(rig, "GRAMME.PUT k v1");
@@ -46,20 +46,9 @@ static void the_own_dot_is_answered_detached(void **state) {
     rig_free(rig);
 }
 
-static void a_put_is_not_stamped_twice(void **state) {
-    (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
-    client(rig, "GRAMME.PUT k v");
-    rig_forget(rig);
-    answer(rig, 'B', "stored, keeps b1"); /* it was not asked to name anything */
-    answer(rig, 'C', "stored");
-    says(rig, "client: <a1>");
-    rig_free(rig);
-}
-
 static void deleting_with_a_context_leaves_what_it_has_not_seen(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     disk_holds(rig, "k", "b1=x & c1=y");
     client(rig, "GRAMME.DEL k CONTEXT %s", token(rig, "k", "b1"));
     says(rig, "disk: write k a1=(deleted) & c1=y over b1", "B: put k a1=(deleted) & c1=y over b1",
@@ -74,7 +63,7 @@ static void deleting_with_a_context_leaves_what_it_has_not_seen(void **state) {
 
 static void siblings_have_a_limit_for_clients(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     struct buffer text = {0};
     for (int i = 1; i <= LIMIT_SIBLINGS; i++) {
         print_format(&text, "%sb%d!=x", i == 1 ? "" : " & ", i + 1);
@@ -98,7 +87,7 @@ static void siblings_have_a_limit_for_clients(void **state) {
 
 static void quorums_can_be_asked_for(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     client(rig, "GRAMME.PUT k v W 3");
     rig_forget(rig);
     disk_done(rig);
@@ -119,9 +108,9 @@ static void quorums_can_be_asked_for(void **state) {
  * abort. */
 static void a_context_of_dots_never_made_gives_the_actor_up(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     rig->disk.writes_at_once = true;
-    client(rig, "SET k v1");
+    client_writes(rig, 0, "SET k v1");
     answer(rig, 'B', "stored");
     rig_forget(rig);
     client(rig, "GRAMME.PUT k v2 CONTEXT %s", token(rig, "k", "a9"));
@@ -131,7 +120,7 @@ static void a_context_of_dots_never_made_gives_the_actor_up(void **state) {
 
 static void contexts_of_other_keys_and_damaged_ones_are_refused(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
     rig_key(rig, "j", "ABC");
     client(rig, "GRAMME.PUT k v CONTEXT %s", token(rig, "j", "b1"));
     says(rig, "client: -ERR invalid context...");
@@ -145,7 +134,6 @@ int main(void) {
         cmocka_unit_test(a_put_without_context_stays_beside_what_is_there),
         cmocka_unit_test(a_put_replaces_what_its_context_has_seen),
         cmocka_unit_test(the_own_dot_is_answered_detached),
-        cmocka_unit_test(a_put_is_not_stamped_twice),
         cmocka_unit_test(deleting_with_a_context_leaves_what_it_has_not_seen),
         cmocka_unit_test(siblings_have_a_limit_for_clients),
         cmocka_unit_test(quorums_can_be_asked_for),

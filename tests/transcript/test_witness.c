@@ -30,6 +30,7 @@ static void assert_accepts(struct witnessed remembered) {
 
 static void assert_stops(struct witnessed remembered) {
     struct rig *rig = rig_remembered_as(remembered);
+    rig->options.is_sloppy = true;
     assert_true(shard_is_rolled_back(rig->shard));
     assert_true(rig->disk.is_condemned); /* to start it once more will not do */
     assert_int_equal(rig->bounds_told[1], 0);

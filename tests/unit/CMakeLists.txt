@@ -32,6 +32,9 @@ foreach(layer base users http tree rdb ring version orset migration wire types s
     if(layer MATCHES "^(api|global)$") # a whole node without a front end
         target_link_libraries(${layer}_tests PRIVATE gramme_core gramme_store)
     endif()
+    if(layer STREQUAL sim) # see sim/sloppy_requests.h
+        target_link_options(sim_tests PRIVATE LINKER:--wrap=consistency_classify)
+    endif()
     if(layer STREQUAL global)
         target_sources(global_tests PRIVATE api/tiny_cluster.c)
         target_include_directories(global_tests PRIVATE api)

@@ -177,7 +177,7 @@ static bool write_keys(struct restore_run *run, bool is_same_cluster) {
 static void warn_of_repeated_ids(struct restore_run *run) {
     const struct keyspace_table *keyspaces = backup_reader_keyspaces(run->reader);
     const bool has_keyspace =
-        !restore_is_filtered(&run->options) && keyspaces != NULL && keyspace_table_has_leaders(keyspaces);
+        !restore_is_filtered(&run->options) && keyspaces != NULL && keyspace_table_has_linearizable(keyspaces);
     if (has_keyspace || run->has_linearizable_keys || run->restored_tables > 0) {
         (void)restore_report_add(
             &run->report, FINDING_NOTE, "linearizable-keys",

@@ -213,13 +213,9 @@ static bool has_new_items(const struct object *object, const struct operation *o
     return arrival_ms != 0 && hybrid_time_wall(object_last_write(object)).ms >= arrival_ms;
 }
 
-static struct result report_new_items(const struct type_call *call, const struct apply_env *env,
-                                      struct effect *effect) {
-    effect->leases = call->reserves;
-    if (call->reserves.size == 0) {
-        buffer_clear(env->reply);
-        resp_write_integer(env->reply, 1);
-    }
+static struct result report_new_items(const struct apply_env *env) {
+    buffer_clear(env->reply);
+    resp_write_integer(env->reply, 1);
     return replied_because(REASON_NEW_ITEMS, env);
 }
 
@@ -373,8 +369,6 @@ static struct result evaluate_command(const struct object *object, const struct 
         .arena = env->arena,
         .reply = env->reply,
         .reply_bytes_max = env->reply_bytes_max,
-        .reserved = env->leased,
-        .reserved_count = env->leased_count,
     };
     const struct type_command *command = NULL;
     if (type_arguments_decode(operation->value, operation->key, env->arena, &call)) {
@@ -396,16 +390,14 @@ static struct result evaluate_command(const struct object *object, const struct 
     if (effect->view != NULL && !part_is_complete(effect->view, env->trees)) {
         return incomplete();
     }
-    if ((writes || call.is_long || call.reserves.size > 0) && has_new_items(object, operation)) {
-        return report_new_items(&call, env, effect);
+    if ((writes || call.is_long) && has_new_items(object, operation)) {
+        return report_new_items(env);
     }
     if (call.is_long || (may_be_long && writes && effect->elements.count > call.short_changes_max)) {
         return too_long(effect);
     }
     effect->is_conditional = call.is_conditional;
     effect->events = call.events;
-    effect->leases = call.reserves;
-    effect->releases = call.releases;
     if (writes) {
         const struct context *follows = effect_follows(effect);
         effect->kind = EFFECT_COLLECTION;

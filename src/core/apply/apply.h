@@ -24,11 +24,9 @@ struct apply_env {
     struct arena *arena;
     struct blobs *blobs;
     struct rng *rng;
-    struct buffer *reply;      /* for apply_evaluate(), whose result may point into it */
-    size_t reply_bytes_max;    /* 0: LIMIT_OUTPUT_BYTES */
-    size_t read_bytes_max;     /* for the elements that a command reads from a collection part; 0: no limit */
-    const struct view *leased; /* list items that no pop may return (item_leases.h) */
-    size_t leased_count;
+    struct buffer *reply;             /* for apply_evaluate(), whose result may point into it */
+    size_t reply_bytes_max;           /* 0: LIMIT_OUTPUT_BYTES */
+    size_t read_bytes_max;            /* for the elements that a command reads from a collection part; 0: no limit */
     const struct context *context;    /* the operation's causal context, decoded; NULL inside a script */
     const uint64_t *live_runs;        /* for actor_has_ended(); needed with a context */
     struct view encoded;              /* the object's encoding, if the caller has it; saves encoding it for a reply */
@@ -72,10 +70,7 @@ struct effect {
 
     struct orset *view;       /* of the object's part, if evaluating opened one */
     bool replaces_all;        /* a value also replaces the part's elements */
-    struct dot_set reported;  /* ... and these writes, which other replicas reported in the first round */
     struct blob computed;     /* the bytes of a value that APPEND or SETBIT made. The caller gives them back */
-    struct view leases;       /* a list item that the command leased */
-    struct view releases;     /* a list item whose lease the command ended */
     struct key_events events; /* that a command on a collection has named */
     bool grows;               /* the collection gets larger */
     bool wakes_all;           /* see `struct type_call` */

@@ -68,7 +68,7 @@ bool collection_is_affected(const struct object *object, const struct effect *ef
     const struct collection_part *part = object->collection;
     switch (effect->kind) {
     case EFFECT_VALUE:
-        return effect->replaces_all && (part != NULL || effect->reported.count > 0);
+        return effect->replaces_all && part != NULL;
     case EFFECT_EXPIRY:
         return part != NULL && part->kind != VALUE_TOMBSTONE;
     case EFFECT_COLLECTION:
@@ -122,7 +122,7 @@ static void write_effect(struct orset_write *write, struct effect *effect, struc
         }
         orset_write_upkeep(write);
     } else if (effect->kind != EFFECT_EXPIRY) {
-        (void)orset_clear(write, effect->reported);
+        (void)orset_clear(write);
     } else if (orset_live_count(write->set) > 0) {
         orset_set_ttl(write, effect->expires_at);
     }

@@ -2,10 +2,13 @@
 
 #include "base/numbers.h"
 #include "replica/replica.h"
+#include "replica/sync/informed.h"
 #include "shared/shard_state.h"
 
 /* A leader needs far less than this to retire an entry. */
 enum { LINGER_MS = 2000 };
+/* Larger entries are retired without delay, because each checkpoint stores those that are left. */
+enum { IDLE_ENTRY_BYTES_MAX = 4096 };
 
 struct acceptor *acceptor_of(const struct shard *shard, struct partition partition) {
     struct acceptor *all = shard->acceptors->of;
@@ -15,6 +18,10 @@ struct acceptor *acceptor_of(const struct shard *shard, struct partition partiti
 
 bool acceptor_is_in_sync(const struct shard *shard, struct partition partition) {
     return replica_is_informed(shard, NULL, partition);
+}
+
+bool acceptor_may_lack_unsynced(const struct shard *shard, const struct acceptor *acceptor) {
+    return shard->informed->had_unsynced_keys && !acceptor->has_followed;
 }
 
 /* A former replica still answers a leader that has an earlier ring. */
@@ -82,9 +89,23 @@ bool acceptor_apply(struct shard *shard, struct acceptor *acceptor, struct view 
 }
 
 void acceptor_mark_unreported(struct shard *shard, struct acceptor *acceptor) {
-    if (!list_node_linked(&acceptor->unreported)) {
+    if (!list_node_linked(&acceptor->unreported) || !acceptor->is_report_due) {
+        list_remove_if_linked(&acceptor->unreported);
         list_push_back(&shard->acceptors->unreported, &acceptor->unreported);
+        acceptor->is_report_due = true;
     }
+}
+
+void acceptor_report_at_tick(struct shard *shard, struct acceptor *acceptor) {
+    if (!list_node_linked(&acceptor->unreported)) {
+        list_push_back(&shard->acceptors->unreported_idle, &acceptor->unreported);
+        acceptor->is_report_due = false;
+    }
+}
+
+void acceptor_report_merges(struct shard *shard, struct acceptor *acceptor) {
+    (acceptor->log.entry_bytes > IDLE_ENTRY_BYTES_MAX ? acceptor_mark_unreported : acceptor_report_at_tick)(shard,
+                                                                                                            acceptor);
 }
 
 void acceptors_schedule(struct shard *shard) {

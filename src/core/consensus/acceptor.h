@@ -25,7 +25,8 @@ struct following {
     uint64_t epoch;
     enum root_verdict root;
     bool is_urgent;
-    uint64_t durable; /* these two as in an ACK */
+    uint64_t durable; /* these three as in an ACK */
+    uint64_t written;
     uint64_t merged;
 };
 
@@ -52,6 +53,8 @@ struct acceptor {
     struct list_node open;       /* it has entries */
     struct list_node mergeable;  /* merging.h has more to do in the next step */
     struct list_node unreported; /* the leader does not know its positions */
+    bool is_report_due;          /* it is in `unreported`, and not in `unreported_idle` */
+    bool has_followed;           /* its log has been a leader's, or its own term's, since this process began */
     bool is_merging;             /* further up the stack */
 };
 
@@ -60,7 +63,8 @@ struct acceptors {
     struct log_memory memory;
     struct list open;
     struct list mergeable;
-    struct list unreported;
+    struct list unreported;      /* the next log record reports them */
+    struct list unreported_idle; /* nobody waits for their reports, which the next tick sends */
     uint32_t wanted;
     uint32_t loading;
     struct wall_time latest_time; /* no log has a later one; see expiry_time_tick() */
@@ -73,6 +77,8 @@ struct acceptors {
 struct acceptor *acceptor_of(const struct shard *shard, struct partition partition);
 /* Whether this replica's vote counts towards a majority. */
 bool acceptor_is_in_sync(const struct shard *shard, struct partition partition);
+/* Whether a crash may have taken unsynced changes from its log (leader.h), which a leader has counted on. */
+bool acceptor_may_lack_unsynced(const struct shard *shard, const struct acceptor *acceptor);
 /* Whether it takes part in what a leader or a candidate with that placement asks. */
 bool acceptor_may_vote(const struct shard *shard, struct partition partition, uint64_t placement_mark);
 
@@ -83,7 +89,12 @@ void acceptor_replace_log(struct shard *shard, struct acceptor *acceptor, const 
 bool acceptor_apply(struct shard *shard, struct acceptor *acceptor, struct view bytes);
 /* Its log has lost entries, or its leader has shown that it takes care of them. */
 void acceptor_note_activity(struct shard *shard, struct acceptor *acceptor);
+/* Its positions are reported when the next log record is durable. */
 void acceptor_mark_unreported(struct shard *shard, struct acceptor *acceptor);
+/* Likewise after the next tick. In a busy partition, the report of a later change makes that one unnecessary. */
+void acceptor_report_at_tick(struct shard *shard, struct acceptor *acceptor);
+/* It has merged entries. That news waits for the tick unless they are large. */
+void acceptor_report_merges(struct shard *shard, struct acceptor *acceptor);
 
 /* Makes logs_run() follow at the end of this turn, so that it covers all that has arrived by then. */
 void acceptors_schedule(struct shard *shard);

@@ -53,13 +53,14 @@ static bool begin_round(struct shard *shard, struct leader *leader) {
     voters_release(&leader->voters);
     voters_init(&leader->voters, shard, leader->partition);
     if (!voters_have_majority(&leader->voters, voters_that_answer(&leader->voters, shard, leader->partition), 0)) {
-        term_end(shard, leader);
+        term_end_without_majority(shard, leader);
         return false;
     }
     const struct hash_tree *tree = trees_known(shard, leader->partition);
     leader->out_of_sync = 0;
     leader->round = (struct ballot_round){.id = shard->next_request++,
                                           .began = shard_now(shard),
+                                          .awaits_all = acceptor_may_lack_unsynced(shard, leader->acceptor),
                                           .root = tree != NULL ? tree->sum : (struct digest){0},
                                           .alarm.ring = on_alarm};
     timers_schedule(&shard->timers, &leader->round.alarm.timer, instant_after_ms(shard_now(shard), CHECK_MS));
@@ -125,7 +126,8 @@ static void advance(struct shard *shard, struct leader *leader) {
     struct ballot_round *round = &leader->round;
     const uint32_t awaited = round->asked & voters_that_answer(&leader->voters, shard, leader->partition);
     const bool is_pre_vote = leader->role == LEADER_PRE_VOTES;
-    const bool waits = is_pre_vote && awaited != 0 && !shard_has_elapsed(shard, round->began, ASK_AGAIN_MS);
+    const bool waits = (is_pre_vote || round->awaits_all) && awaited != 0 &&
+                       !shard_has_elapsed(shard, round->began, is_pre_vote ? ASK_AGAIN_MS : shard->options.deadline_ms);
     ENSURE(round->id != 0 && (is_pre_vote || leader->role == LEADER_ELECTS));
     if (is_pre_vote && pre_vote_is_declined(shard, leader, waits)) {
         term_end(shard, leader);
@@ -134,7 +136,7 @@ static void advance(struct shard *shard, struct leader *leader) {
     } else if (voters_have_majority(&leader->voters, round->granted, leader->out_of_sync)) {
         (is_pre_vote ? elect : open_term)(shard, leader);
     } else if (!voters_have_majority(&leader->voters, round->granted | awaited, leader->out_of_sync)) {
-        term_end(shard, leader);
+        term_end_without_majority(shard, leader);
     }
 }
 
@@ -197,6 +199,7 @@ static void take_vote(struct shard *shard, struct leader *leader, uint32_t place
     }
     round->asked &= ~voter_bit(place);
     round->granted |= vote->kind == VOTE_GRANTED ? voter_bit(place) : 0;
+    round->awaits_all |= vote->may_lack_unsynced;
     leader->out_of_sync |= vote->is_in_sync ? 0 : voter_bit(place);
     if (vote->kind == VOTE_DECLINED) {
         round->declined |= voter_bit(place);
@@ -268,6 +271,7 @@ static struct vote vote_on(struct shard *shard, struct member_index candidate, c
     const struct hash_tree *tree = ballot->wants_root ? trees_known(shard, ballot->partition) : NULL;
     vote.kind = ballot->kind == BALLOT_ELECT ? promise(shard, acceptor, &ballot->term) : VOTE_GRANTED;
     vote.is_in_sync = acceptor_is_in_sync(shard, ballot->partition);
+    vote.may_lack_unsynced = acceptor_may_lack_unsynced(shard, acceptor);
     vote.has_promise = true;
     vote.promise = acceptor->promise;
     vote.has_root = tree != NULL;

@@ -2,6 +2,9 @@
  * disturb a leader that other replicas reach. It then collects promises for a new term from a majority, and takes the
  * greatest of their logs. A ballot keeps the ring that it began with.
  *
+ * A voter that has crashed may have lost unsynced changes (leader.h), which only one other replica may still have. The
+ * candidate then waits for every reachable replica, for up to a deadline.
+ *
  * Invariants:
  * - A candidate's own replica has promised its term before any other is asked.
  * - A promise is sent only when it is durable. */

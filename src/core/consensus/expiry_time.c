@@ -106,7 +106,7 @@ void expiry_time_tick(struct shard *shard, void (*wake_leader)(struct shard *sha
         const struct partition partition = {(uint16_t)index};
         const struct log_head *head = &acceptors->of[index].log.head;
         acceptors->latest_time = head->time.ms > acceptors->latest_time.ms ? head->time : acceptors->latest_time;
-        if (shard->has_leaders && expiry_time_needs_rewind(shard, head) && lanes_is_primary(shard, partition)) {
+        if (expiry_time_needs_rewind(shard, head) && lanes_is_primary(shard, partition)) {
             wake_leader(shard, partition);
         }
     }

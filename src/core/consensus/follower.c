@@ -62,8 +62,8 @@ static bool take_changes(struct shard *shard, struct acceptor *acceptor, const s
         end = changes.position;
     }
     if (end > first) {
-        log_store_add_changes(shard, acceptor, before, view_slice(section->payload, first, end - first));
-        acceptor_mark_unreported(shard, acceptor);
+        log_store_add_changes(shard, acceptor, before, view_slice(section->payload, first, end - first),
+                              (section->flags & APPEND_UNSYNCED) != 0);
     }
     return end == section->payload.size;
 }
@@ -80,11 +80,13 @@ static enum root_verdict compare_roots(struct shard *shard, const struct append_
 static void follow(struct shard *shard, struct acceptor *acceptor, const struct sender *sender,
                    const struct append_section *section) {
     struct following *following = &acceptor->following;
+    acceptor->has_followed = true;
     following->source = *sender->source;
     following->probe = max_u64(following->probe, section->probe);
     following->placement_mark = section->placement_mark;
     following->epoch = sender->epoch;
-    following->is_urgent |= (section->flags & APPEND_URGENT) != 0 && list_node_linked(&acceptor->unreported);
+    following->is_urgent |=
+        (section->flags & APPEND_URGENT) != 0 && list_node_linked(&acceptor->unreported) && acceptor->is_report_due;
     acceptor->commit = max_u64(acceptor->commit, min_u64(section->commit, acceptor->log.head.index));
     acceptor->retired = max_u64(acceptor->retired, min_u64(section->retired, acceptor->commit));
     merging_advance(shard, acceptor);
@@ -93,6 +95,7 @@ static void follow(struct shard *shard, struct acceptor *acceptor, const struct 
     following->root = compare_roots(shard, section);
     if ((section->flags & APPEND_SYNC) != 0 && list_node_linked(&acceptor->unreported)) {
         following->is_urgent = true;
+        acceptor_mark_unreported(shard, acceptor);
         log_store_ask_for_sync(shard);
     }
 }
@@ -130,6 +133,7 @@ static void answer_at_once(struct shard *shard, const struct sender *sender, con
     if (kind == ACK_FOLLOWS) {
         ack.root = acceptor->following.root;
         ack.durable = acceptor->following.durable;
+        ack.written = acceptor->following.written;
         ack.merged = acceptor->following.merged;
     }
     ack.is_in_sync = kind != ACK_ABSTAINS && acceptor_is_in_sync(shard, section->partition);
@@ -176,17 +180,19 @@ struct reports {
     struct report all[];
 };
 
-static struct report report_of(struct shard *shard, struct acceptor *acceptor) {
+static struct report report_of(struct shard *shard, struct acceptor *acceptor, bool is_synced) {
     const struct log_head *head = &acceptor->log.head;
-    const struct report report = {.ack = {.partition = acceptor->partition,
-                                          .root = acceptor->following.root,
-                                          .is_in_sync = acceptor_is_in_sync(shard, acceptor->partition),
-                                          .term = head->term.counter,
-                                          .probe = acceptor->following.probe,
-                                          .durable = head->index,
-                                          .merged = merging_position(acceptor)},
-                                  .term = head->term,
-                                  .is_urgent = acceptor->following.is_urgent};
+    const struct report report = {
+        .ack = {.partition = acceptor->partition,
+                .root = acceptor->following.root,
+                .is_in_sync = acceptor_is_in_sync(shard, acceptor->partition),
+                .term = head->term.counter,
+                .probe = acceptor->following.probe,
+                .durable = is_synced ? head->index : acceptor->following.durable,
+                .written = head->index,
+                .merged = is_synced ? merging_position(acceptor) : acceptor->following.merged},
+        .term = head->term,
+        .is_urgent = acceptor->following.is_urgent};
     acceptor->following.is_urgent = false;
     return report;
 }
@@ -201,7 +207,10 @@ static struct reports *take_reports(struct shard *shard) {
     struct reports *reports = (void *)memory.data;
     *reports = (struct reports){.memory = memory};
     LIST_DRAIN (struct acceptor, acceptor, unreported, unreported) {
-        reports->all[reports->count++] = report_of(shard, acceptor);
+        reports->all[reports->count++] = report_of(shard, acceptor, log_store_needs_sync(shard));
+        if (!log_store_needs_sync(shard)) {
+            acceptor_report_at_tick(shard, acceptor);
+        }
     }
     return reports;
 }
@@ -216,6 +225,7 @@ static void deliver(struct shard *shard, struct report *report) {
     }
     struct following *following = &acceptor->following;
     following->durable = max_u64(following->durable, report->ack.durable);
+    following->written = max_u64(following->written, report->ack.written);
     following->merged = max_u64(following->merged, report->ack.merged);
     report->ack.is_in_sync = report->ack.is_in_sync && acceptor_is_in_sync(shard, acceptor->partition);
     if (following->source.lane == NULL) {

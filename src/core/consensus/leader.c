@@ -12,6 +12,7 @@
 enum {
     CHECK_MS = 20,         /* also how long the fastest followers get, before all are asked */
     RETRY_MS = 100,        /* between further questions */
+    RETIRED_NEWS_MS = 100, /* in a busy partition, the next change takes that news along */
     RETIRE_RETRY_MS = 300, /* a follower syncs its merges within a tick */
     HURRIED_BYTES = 1024 * 1024,
     RECEIPT_BYTES_PER_LOG = 16 * 1024 * 1024,
@@ -58,7 +59,7 @@ bool leader_keeps_replies(const struct shard *shard, const struct leader *leader
            shard->acceptors->memory.receipt_bytes < shard->load.budget.receipt_bytes;
 }
 
-uint64_t leader_append_encoded(struct shard *shard, struct leader *leader, struct view change) {
+uint64_t leader_append_encoded(struct shard *shard, struct leader *leader, struct view change, bool is_unsynced) {
     struct acceptor *acceptor = leader->acceptor;
     const uint64_t before = acceptor->log.head.index;
     const size_t offset = buffer_size(&leader->changes);
@@ -68,24 +69,33 @@ uint64_t leader_append_encoded(struct shard *shard, struct leader *leader, struc
     ENSURE(is_valid);
     write_sized(&leader->changes, change);
     log_store_add_changes(shard, acceptor, before,
-                          view_slice(buffer_view(&leader->changes), offset, buffer_size(&leader->changes) - offset));
-    acceptor_mark_unreported(shard, acceptor);
+                          view_slice(buffer_view(&leader->changes), offset, buffer_size(&leader->changes) - offset),
+                          is_unsynced);
+    leader->synced_index = is_unsynced ? leader->synced_index : before + 1;
     if (acceptor->log.entry_bytes > HURRIED_BYTES) {
         leader->hurried_index = before + 1;
     }
     return before + 1;
 }
 
-uint64_t leader_append(struct shard *shard, struct leader *leader, const struct log_change *change) {
+static uint64_t append(struct shard *shard, struct leader *leader, const struct log_change *change, bool is_unsynced) {
     struct buffer *encoded = &shard->leaders->change;
     buffer_clear(encoded);
     log_change_write(encoded, change);
-    const uint64_t index = leader_append_encoded(shard, leader, buffer_view(encoded));
+    const uint64_t index = leader_append_encoded(shard, leader, buffer_view(encoded), is_unsynced);
     leader->time_index = change->kind == LOG_TIME ? index : leader->time_index;
     if (change->kind == LOG_COMMIT) {
         merging_continue_later(shard, leader->acceptor);
     }
     return index;
+}
+
+uint64_t leader_append(struct shard *shard, struct leader *leader, const struct log_change *change) {
+    return append(shard, leader, change, false);
+}
+
+uint64_t leader_append_unsynced(struct shard *shard, struct leader *leader, const struct log_change *change) {
+    return append(shard, leader, change, true);
 }
 
 /* The leader's next step calls a waiter whose index is committed already. */
@@ -133,12 +143,13 @@ void leader_open(struct shard *shard, struct leader *leader, const struct log_he
     const bool is_valid = log_image_decode(acceptor_image(shard, acceptor), &image);
     ENSURE(is_valid && log_head_is_later(head, &image.head) && head->index == image.head.index + 1);
     term_set_role(shard, leader, LEADER_OPENS);
+    acceptor->has_followed = true;
     image.head = *head;
     acceptor_replace_log(shard, acceptor, &image);
     log_store_add_whole(shard, acceptor);
     acceptor_mark_unreported(shard, acceptor);
     voters_release(&leader->voters);
-    leader->sent_index = head->index;
+    leader->sent_index = leader->synced_index = head->index;
     leader->commit = leader->announced = leader->time_index = leader->hurried_index = 0;
     leader->confirmed = leader->wanted_probe = leader->probe;
     leader->news = NEWS_FOR_ALL;
@@ -180,12 +191,15 @@ static void serve_if_recovered(struct shard *shard, struct leader *leader) {
 
 /* ---- positions ---- */
 
-enum position { POSITION_DURABLE, POSITION_MERGED, POSITION_CONFIRMED };
+enum position { POSITION_WRITTEN, POSITION_DURABLE, POSITION_MERGED, POSITION_CONFIRMED };
 
 static uint64_t position_of(const struct leader *leader, uint32_t place, enum position position) {
     const struct voter_progress *progress = &leader->progress[place];
     if (position == POSITION_CONFIRMED) {
         return place == leader->voters.own_place ? leader->probe : progress->confirmed;
+    }
+    if (position == POSITION_WRITTEN) {
+        return max_u64(progress->written, progress->durable);
     }
     return position == POSITION_DURABLE ? progress->durable : progress->merged;
 }
@@ -206,7 +220,10 @@ static uint64_t agreed(const struct leader *leader, enum position position, uint
 }
 
 static void advance_commit(struct shard *shard, struct leader *leader) {
-    const uint64_t commit = agreed(leader, POSITION_DURABLE, leader->commit);
+    uint64_t commit = agreed(leader, POSITION_DURABLE, leader->commit);
+    if (commit >= leader->synced_index && commit < leader_log(leader)->head.index) {
+        commit = agreed(leader, POSITION_WRITTEN, commit);
+    }
     if (commit == leader->commit) {
         return;
     }
@@ -243,6 +260,7 @@ static void advance_retired(struct shard *shard, struct leader *leader) {
         term_schedule(shard, leader);
     }
     if (is_hurried && list_node_linked(&acceptor->unreported)) {
+        acceptor_mark_unreported(shard, acceptor);
         log_store_ask_for_sync(shard);
     }
 }
@@ -318,6 +336,7 @@ static void take_positions(struct shard *shard, struct leader *leader, uint32_t 
     if (leader->role != LEADER_OPENS || ack->durable == leader->sent_index) {
         progress->durable = max_u64(progress->durable, ack->durable);
     }
+    progress->written = max_u64(progress->written, ack->written);
     progress->merged = max_u64(progress->merged, ack->merged);
     leader->abstaining &= ~voter_bit(place);
     if (!ack->is_in_sync) {
@@ -338,7 +357,7 @@ static void take_positions(struct shard *shard, struct leader *leader, uint32_t 
 static void take_gap(struct shard *shard, struct leader *leader, struct voter_progress *progress, uint64_t probe) {
     if (probe >= progress->whole_probe) {
         progress->needs_whole_log = true;
-        progress->durable = progress->merged = 0;
+        progress->durable = progress->written = progress->merged = 0;
         leader->news |= NEWS_COMMITTED;
         term_schedule(shard, leader);
     }
@@ -362,7 +381,8 @@ void leader_take_ack(struct shard *shard, struct member_index from, const struct
     uint32_t place;
     if (!leader_owns_log(leader) || ack->term != leader->term.counter || !voters_find(&leader->voters, from, &place) ||
         ack->probe > leader->probe || ack->merged > leader->commit ||
-        ack->durable > (place == leader->voters.own_place ? leader_log(leader)->head.index : leader->sent_index)) {
+        max_u64(ack->durable, ack->written) >
+            (place == leader->voters.own_place ? leader_log(leader)->head.index : leader->sent_index)) {
         return;
     }
     if (ack->kind == ACK_OUTDATED || ack->kind == ACK_ABSTAINS) {
@@ -378,7 +398,7 @@ void leader_take_ack(struct shard *shard, struct member_index from, const struct
     }
     const bool counts = ack->kind <= ACK_GAP && ack->is_in_sync;
     if (!counts && leader_owns_log(leader) && leader_awaits_majority(leader) && !can_reach_majority(shard, leader)) {
-        term_end(shard, leader);
+        term_end_without_majority(shard, leader);
     }
 }
 
@@ -410,14 +430,18 @@ static void check_progress(struct shard *shard, struct leader *leader) {
         (uint64_t)TERM_PATIENCE_DEADLINES * shard->options.deadline_ms + progress_pace_ms(log->entry_bytes);
     const bool may_retry = shard_now(shard).ns >= leader->retries_at.ns;
     if (leader_awaits_majority(leader)) {
-        if (!can_reach_majority(shard, leader) || shard_has_elapsed(shard, leader->moved_at, limit_ms)) {
+        if (!can_reach_majority(shard, leader)) {
+            term_end_without_majority(shard, leader);
+        } else if (shard_has_elapsed(shard, leader->moved_at, limit_ms)) {
             term_end(shard, leader);
         } else if (may_retry) {
             ask_all_again(shard, leader, RETRY_MS);
         }
     } else if ((leader->news & NEWS_RETIRED) != 0) {
-        leader->news |= NEWS_COMMITTED;
-        term_schedule(shard, leader);
+        if (shard_has_elapsed(shard, leader->sent_at, RETIRED_NEWS_MS)) {
+            leader->news |= NEWS_COMMITTED;
+            term_schedule(shard, leader);
+        }
     } else if (list_empty(&log->entries)) {
         list_remove(&leader->busy);
     } else if (may_retry && shard_has_elapsed(shard, leader->moved_at, RETIRE_RETRY_MS)) {

@@ -7,7 +7,11 @@
  * index (stream.h). Each round of sections has the next *probe* number. A follower that answers a probe has known no
  * greater term when that section came. The leader's own replica reports like any other (follower.h).
  *
+ * A change of keys with weak durability is *unsynced*: it counts as stored when a replica has handed it to the
+ * operating system.
+ *
  * Invariants:
+ * - The commit index passes a change that is not unsynced only when a majority has it durably.
  * - A leader's own log has each change before any other does.
  * - A new leader commits nothing until a majority has the whole inherited log under its own term.
  * - A follower is told that an entry is committed only when the leader has merged it. A follower that then loses its
@@ -19,11 +23,9 @@
 #include "consensus/terms.h"
 
 #define LOG_CHANGE_TOO_LARGE_ERROR                                                                                     \
-    "ERR a write to linearizable keys can change at most 32 MiB in each partition; nothing was written. Write less "   \
-    "at a time"
+    "ERR a write can change at most 50 MiB in each partition; nothing was written. Write less at a time"
 #define LOG_FULL_ERROR                                                                                                 \
-    "BUSY too many large writes to linearizable keys are in progress in this partition; nothing was written. Retry "   \
-    "shortly"
+    "BUSY too many large writes are in progress in this partition; nothing was written. Retry shortly"
 
 /* ---- for a leader that serves. None of these functions calls back before it returns. ---- */
 
@@ -37,7 +39,8 @@ const char *leader_room_problem(const struct leader *leader, size_t bytes);
 bool leader_keeps_replies(const struct shard *shard, const struct leader *leader);
 /* These return the index of the change. */
 uint64_t leader_append(struct shard *shard, struct leader *leader, const struct log_change *change);
-uint64_t leader_append_encoded(struct shard *shard, struct leader *leader, struct view change);
+uint64_t leader_append_unsynced(struct shard *shard, struct leader *leader, const struct log_change *change);
+uint64_t leader_append_encoded(struct shard *shard, struct leader *leader, struct view change, bool is_unsynced);
 /* Waits until all that the log has now is committed. */
 void leader_await_commit(struct shard *shard, struct leader *leader, struct log_waiter *waiter);
 /* Waits until a majority has confirmed the term. The waiter may be NULL. */

@@ -17,8 +17,8 @@
 
 /* A log is sent in one message, and stored in one record. */
 enum {
-    LOG_CHANGE_BYTES_MAX = 32 * 1024 * 1024,
-    LOG_ENTRY_BYTES_MAX = 48 * 1024 * 1024,
+    LOG_CHANGE_BYTES_MAX = 50 * 1024 * 1024, /* above the siblings that one key may have */
+    LOG_ENTRY_BYTES_MAX = 56 * 1024 * 1024,
     LOG_FOLLOWER_BYTES_MAX = 64 * 1024 * 1024, /* a follower retires its entries later than the leader */
 };
 
@@ -41,6 +41,7 @@ struct log_entry {
     struct log_change change; /* its views point into `bytes` */
     struct instant since;     /* when this replica got it */
     bool is_inherited;        /* it came with a whole log, and may be much older */
+    bool is_unsynced;         /* prepared, at its leader: neither it nor its outcome needs an fsync */
     struct instant due;       /* when the leader asks for its outcome, or gives up merging it; or 0 */
     struct entry_merge merge;
 };

@@ -6,7 +6,7 @@
 #include "upgrade/old_votes.h"
 #include "wire/vote_record.h"
 
-enum { LOADS_MAX = 64, CHECKPOINT_MS = 1000, CHECKPOINT_BYTES = 16 * 1024 * 1024, KEPT_BUFFER_BYTES = 256 * 1024 };
+enum { LOADS_MAX = 64, CHECKPOINT_MS = 1000, KEPT_BUFFER_BYTES = 256 * 1024 };
 /* Log records take at most this fraction of the free disk space. */
 enum { FREE_SPACE_DIVISOR = 32 };
 
@@ -64,12 +64,18 @@ enum storage_status log_store_write_vote(struct shard *shard, struct acceptor *a
 
 /* ---- changes ---- */
 
-void log_store_ask_for_sync(struct shard *shard) {
-    shard->log_store->wants_sync = true;
+static void ask_for_flush(struct shard *shard, bool needs_sync) {
+    shard->log_store->wants_flush = true;
+    shard->log_store->wants_sync |= needs_sync;
     acceptors_schedule(shard);
 }
 
-void log_store_add_changes(struct shard *shard, struct acceptor *acceptor, uint64_t index, struct view changes) {
+void log_store_ask_for_sync(struct shard *shard) {
+    ask_for_flush(shard, true);
+}
+
+void log_store_add_changes(struct shard *shard, struct acceptor *acceptor, uint64_t index, struct view changes,
+                           bool is_unsynced) {
     ENSURE(changes.size > 0 && index < acceptor->log.head.index);
     acceptor->stored.entry_bytes += changes.size;
     if (acceptor->stored.entry_bytes > LOG_FOLLOWER_BYTES_MAX) {
@@ -79,7 +85,8 @@ void log_store_add_changes(struct shard *shard, struct acceptor *acceptor, uint6
                            &(struct stored_section){acceptor->stored.generation, index, changes});
     }
     mark_outdated(shard->log_store, acceptor);
-    log_store_ask_for_sync(shard);
+    acceptor_mark_unreported(shard, acceptor);
+    ask_for_flush(shard, !is_unsynced);
 }
 
 void log_store_add_whole(struct shard *shard, struct acceptor *acceptor) {
@@ -92,6 +99,10 @@ void log_store_note_retired(struct shard *shard, struct acceptor *acceptor) {
 }
 
 bool log_store_needs_flush(const struct shard *shard) {
+    return shard->log_store->wants_flush;
+}
+
+bool log_store_needs_sync(const struct shard *shard) {
     return shard->log_store->wants_sync;
 }
 
@@ -123,7 +134,8 @@ static void checkpoint(struct shard *shard) {
 static bool has_outgrown_period(const struct shard *shard) {
     const struct disk_space *disk = &shard->load.disk;
     const uint64_t share = disk->free_bytes / FREE_SPACE_DIVISOR / shard->options.shard_count;
-    return shard->log_store->bytes > (disk->total_bytes != 0 ? min_u64(share, CHECKPOINT_BYTES) : CHECKPOINT_BYTES);
+    const uint64_t limit = shard->load.budget.log_record_bytes;
+    return shard->log_store->bytes > (disk->total_bytes != 0 ? min_u64(share, limit) : limit);
 }
 
 static enum storage_status write_log_record(struct shard *shard, uint64_t token) {
@@ -136,7 +148,7 @@ static enum storage_status write_log_record(struct shard *shard, uint64_t token)
     const enum storage_status status =
         storage->write(storage->self, STORAGE_HINTS, storage_votes_of((struct partition){0}),
                        log_record_key(shard->options.shard_index, store->next_slot, &key), buffer_view(&store->record),
-                       DURABILITY_SYNC, token);
+                       store->wants_sync ? DURABILITY_SYNC : DURABILITY_INTERVAL, token);
     if (status != STORAGE_ERROR) {
         store->next_slot++;
         store->stored_slots = (uint32_t)max_u64(store->stored_slots, store->next_slot);
@@ -162,7 +174,7 @@ enum storage_status log_store_flush(struct shard *shard, uint64_t token, size_t 
         *ret_bytes += buffer_size(&store->record);
     }
     status = status != STORAGE_ERROR ? write_log_record(shard, token) : status;
-    store->wants_sync = false;
+    store->wants_flush = store->wants_sync = false;
     store->is_stalled = status == STORAGE_ERROR;
     buffer_clear(&store->sections);
     if (store->is_stalled) {
@@ -285,14 +297,11 @@ static void clear_acceptor(struct shard *shard, struct acceptor *acceptor) {
     list_remove_if_linked(&acceptor->unreported);
 }
 
-/* A shard without acceptors can still have a vote record, from a keyspace that was linearizable before its start. */
 void log_store_remove(struct shard *shard, struct partition partition) {
     struct storage *storage = &shard->options.storage;
     struct vote_key key;
     ENSURE(replica_role(shard, partition) == ROLE_FALLBACK);
-    if (shard->acceptors->of != NULL) {
-        clear_acceptor(shard, &shard->acceptors->of[partition.value]);
-    }
+    clear_acceptor(shard, &shard->acceptors->of[partition.value]);
     (void)storage->remove(storage->self, STORAGE_HINTS, storage_votes_of(partition), vote_record_key(partition, &key),
                           DURABILITY_INTERVAL, 0);
 }
@@ -310,10 +319,10 @@ static void allocate_acceptors(struct shard *shard) {
 
 void log_store_adopt(struct shard *shard) {
     struct acceptors *acceptors = shard->acceptors;
-    if (acceptors->of == NULL && shard->has_leaders) {
+    if (acceptors->of == NULL) {
         allocate_acceptors(shard);
     }
-    for (uint32_t i = 0; acceptors->of != NULL && i < ring_partition_count(shard->ring); i++) {
+    for (uint32_t i = 0; i < ring_partition_count(shard->ring); i++) {
         struct acceptor *acceptor = &acceptors->of[i];
         const enum replica_role role = replica_role(shard, acceptor->partition);
         const bool is_needed = role == ROLE_HOLDER || role == ROLE_FORMER;

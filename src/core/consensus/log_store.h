@@ -24,6 +24,7 @@ struct log_store {
     uint32_t stored_slots;
     size_t bytes; /* of the log records since the last checkpoint */
     struct instant checkpoint_at;
+    bool wants_flush;
     bool wants_sync;
     bool is_stalled; /* storage has refused a write, and no change is taken until it has all of them */
 };
@@ -39,8 +40,10 @@ void log_store_tick(struct shard *shard);
 /* The oldest epoch of an entry, or UINT64_MAX if there is none. It is 0 while records are being read. */
 uint64_t log_store_oldest_epoch(const struct shard *shard);
 
-/* The log has had these changes after that index. This and the next two take effect with log_store_flush(). */
-void log_store_add_changes(struct shard *shard, struct acceptor *acceptor, uint64_t index, struct view changes);
+/* The log has had these changes after that index, which must be reported. This and the next two take effect with
+ * log_store_flush(). */
+void log_store_add_changes(struct shard *shard, struct acceptor *acceptor, uint64_t index, struct view changes,
+                           bool is_unsynced);
 /* The promise has changed, or the log was replaced. */
 void log_store_add_whole(struct shard *shard, struct acceptor *acceptor);
 /* Asks for a flush even if no log has changed, because that makes earlier merges durable. */
@@ -49,7 +52,9 @@ void log_store_ask_for_sync(struct shard *shard);
 void log_store_note_retired(struct shard *shard, struct acceptor *acceptor);
 
 bool log_store_needs_flush(const struct shard *shard);
-/* Writes all that was added, with an fsync. It answers like a write of `struct storage`. */
+/* Whether that flush will have an fsync. It has none if it is only for unsynced changes (leader.h). */
+bool log_store_needs_sync(const struct shard *shard);
+/* Writes all that was added. It answers like a write of `struct storage`. */
 enum storage_status log_store_flush(struct shard *shard, uint64_t token, size_t *ret_bytes);
 /* Writes the vote record now, with an fsync. It answers likewise. */
 enum storage_status log_store_write_vote(struct shard *shard, struct acceptor *acceptor, uint64_t token);

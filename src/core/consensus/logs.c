@@ -31,6 +31,7 @@ void logs_init(struct shard *shard, const struct leader_host *host) {
     list_init(&acceptors->open);
     list_init(&acceptors->mergeable);
     list_init(&acceptors->unreported);
+    list_init(&acceptors->unreported_idle);
     shard->leaders->host = host;
     shard->leaders->check.ring = leaders_check_progress;
     list_init(&shard->leaders->ready);
@@ -219,9 +220,6 @@ static void tick_open_logs(struct shard *shard, void (*wake_leader)(struct shard
 }
 
 void logs_tick(struct shard *shard, void (*wake_leader)(struct shard *shard, struct partition partition)) {
-    if (shard->acceptors->of == NULL) {
-        return;
-    }
     log_store_tick(shard);
     const bool sweeps = shard_now(shard).ns >= shard->leaders->sweeps_at.ns;
     if (sweeps) {
@@ -233,6 +231,9 @@ void logs_tick(struct shard *shard, void (*wake_leader)(struct shard *shard, str
     tick_leaders(shard, sweeps);
     tick_open_logs(shard, wake_leader);
     expiry_time_tick(shard, wake_leader);
+    LIST_DRAIN (struct acceptor, acceptor, unreported, &shard->acceptors->unreported_idle) {
+        acceptor_mark_unreported(shard, acceptor);
+    }
     if (!list_empty(&shard->acceptors->unreported)) {
         log_store_ask_for_sync(shard);
     }
@@ -262,6 +263,7 @@ void logs_figures(const struct shard *shard, const struct figure_list *list) {
     }
     figure_level(list, VIEW("gramme_partitions_led"), leaders->serving);
     figure_level(list, VIEW("gramme_current_leaders"), leaders->current);
+    figure_level(list, VIEW("gramme_receipt_bytes"), shard->acceptors->memory.receipt_bytes);
     figure_level(list, VIEW("gramme_intents"), entries);
     figure_count(list, VIEW("gramme_elections"), leaders->elections);
     figure_count(list, VIEW("gramme_failed_elections"), leaders->failed_elections);

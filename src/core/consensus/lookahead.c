@@ -11,9 +11,7 @@ enum { ENTRY_BYTES = sizeof(struct log_entry) + 192, USUAL_VOTERS = 3 };
 /* ---- each of these needs what the one before has loaded ---- */
 
 static void prefetch_acceptor(const struct shard *shard, struct partition partition) {
-    if (shard->acceptors->of != NULL) {
-        prefetch_bytes(&shard->acceptors->of[partition.value], sizeof(struct acceptor));
-    }
+    prefetch_bytes(&shard->acceptors->of[partition.value], sizeof(struct acceptor));
 }
 
 static void prefetch_entries(const struct acceptor *acceptor) {

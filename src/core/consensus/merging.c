@@ -17,6 +17,10 @@ void merging_continue_later(struct shard *shard, struct acceptor *acceptor) {
     acceptors_schedule(shard);
 }
 
+static bool has_begun_all(const struct log_entry *entry) {
+    return entry->merge.offset == entry->change.writes.size;
+}
+
 static void end_write(struct shard *shard, struct log_entry *entry, bool is_stored) {
     struct acceptor *acceptor = &shard->acceptors->of[entry->partition.value];
     entry->merge.has_failed |= !is_stored;
@@ -35,6 +39,9 @@ static void merge_as_leader(struct shard *shard, struct log_entry *entry, const 
         replica_park(shard, write->key, on_key_loaded, (uintptr_t)entry)->body =
             blob_copy(&shard->blobs, view_of(write, sizeof(*write)));
     } else {
+        if (status == STORAGE_FOUND && entry->merge.running == 1 && has_begun_all(entry) && !entry->merge.has_failed) {
+            shard->leaders->host->ship(shard, entry);
+        }
         end_write(shard, entry, status == STORAGE_FOUND);
     }
 }
@@ -67,10 +74,6 @@ void merging_on_answer(struct shard *shard, uint64_t request, bool is_stored) {
 
 /* ---- entries ---- */
 
-static bool has_begun_all(const struct log_entry *entry) {
-    return entry->merge.offset == entry->change.writes.size;
-}
-
 static void begin_writes(struct shard *shard, struct acceptor *acceptor, struct log_entry *entry, bool leads) {
     struct reader writes = reader_of(entry->change.writes);
     writes.position = entry->merge.offset;
@@ -86,6 +89,8 @@ static void begin_writes(struct shard *shard, struct acceptor *acceptor, struct 
         entry->merge.running++;
         if (leads) {
             merge_as_leader(shard, entry, &write);
+        } else if (write.delta.size == 0) {
+            end_write(shard, entry, true);
         } else {
             merge_as_follower(shard, acceptor, entry, &write);
         }
@@ -116,7 +121,7 @@ void merging_advance(struct shard *shard, struct acceptor *acceptor) {
     }
     acceptor->is_merging = false;
     if (!list_empty(&acceptor->log.entries) && merging_position(acceptor) > acceptor->following.merged) {
-        acceptor_mark_unreported(shard, acceptor);
+        acceptor_report_merges(shard, acceptor);
     }
 }
 

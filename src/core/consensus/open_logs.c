@@ -3,6 +3,7 @@
 #include "consensus/terms.h"
 #include "links/lane.h"
 #include "ring/regional_key.h"
+#include "shared/leader_region.h"
 #include "shared/shard_state.h"
 
 static const struct partition_log *log_of(const struct shard *shard, struct partition partition) {
@@ -52,6 +53,10 @@ bool open_log_writes_key(const struct shard *shard, struct partition partition, 
     return false;
 }
 
+bool open_logs_write_key(const struct shard *shard, struct view key) {
+    return open_log_writes_key(shard, ring_partition_of_key(shard->ring, key), key);
+}
+
 bool open_log_pairs_with(const struct shard *shard, struct partition partition, const struct peer *other) {
     const struct acceptor *acceptor = acceptor_of(shard, partition);
     return acceptor != NULL && (leader_serves(shard, partition) || node_id_equal(acceptor->promise.node, other->id));
@@ -60,10 +65,7 @@ bool open_log_pairs_with(const struct shard *shard, struct partition partition, 
 bool open_log_may_be_ahead(const struct shard *shard, struct partition partition, uint64_t placement_mark,
                            struct view key, const struct peer *asker) {
     enum { SEARCHED_BYTES_MAX = 16 * 1024 };
-    const struct keyspace *keyspace = shard->has_leaders ? keyspace_of_key(shard->options.keyspaces, key) : NULL;
-    if (keyspace == NULL || (!keyspace_is_linearizable(keyspace) && !keyspace->is_switching)) {
-        return false;
-    }
+    const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, key);
     const struct acceptor *acceptor = acceptor_of(shard, partition);
     return acceptor == NULL || keyspace->is_switching || ring_phase(shard->ring) != RING_REST ||
            placement_mark != ring_placement_mark(shard->ring, partition) ||

@@ -18,6 +18,7 @@ bool open_log_is_orphaned(const struct shard *shard, struct partition partition)
 /* Whether it has an entry of a transaction, whose other partitions may be ahead of this one. */
 bool open_log_has_transaction(const struct shard *shard, struct partition partition);
 bool open_log_writes_key(const struct shard *shard, struct partition partition, struct view key);
+bool open_logs_write_key(const struct shard *shard, struct view key);
 /* Whether this replica serves as the leader, or has promised a term of the other. If that holds for each of two
  * replicas, one is the leader, and the other has promised no greater term. */
 bool open_log_pairs_with(const struct shard *shard, struct partition partition, const struct peer *other);

@@ -2,7 +2,9 @@
 
 #include "consensus/log_store.h"
 #include "links/lane.h"
+#include "links/member_space.h"
 #include "members/roster.h"
+#include "replica/sync/missed_writes.h"
 #include "shared/shard_state.h"
 
 enum { PROTECTION_MS = 500 };
@@ -14,13 +16,28 @@ static bool moves_to_other_region(const struct shard *shard, struct partition pa
     return count > 0 && !ring_is_local(shard->ring, others[0]);
 }
 
+/* Any of the other replicas may be the only one with an unsynced change that this one has lost. */
+static bool awaits_connections(const struct shard *shard, struct partition partition) {
+    return acceptor_may_lack_unsynced(shard, acceptor_of(shard, partition)) && missed_writes_expect_peers(shard) &&
+           !lanes_reach_all(shard);
+}
+
+/* Nobody else could serve the partition meanwhile, so the only replica goes on for as long as it can. */
+static bool leaves_it_to_others(const struct shard *shard, struct partition partition) {
+    if (ring_replica_count(shard->ring) == 1) {
+        return clocks_await_peers(shard) && keyspace_table_has_linearizable(shard->options.keyspaces);
+    }
+    return shard->is_leaving || clocks_await_peers(shard) ||
+           (load_disk_is_full(&shard->load) && member_space_others_suffice(shard, partition));
+}
+
 bool pre_vote_may_stand(const struct shard *shard, struct partition partition) {
-    return shard->has_leaders && acceptor_of(shard, partition) != NULL &&
-           ring_is_owner(shard->ring, partition, shard->self) && ring_is_awaited(shard->ring, shard->self) &&
-           acceptor_is_in_sync(shard, partition) && roster_has_heard(shard) && !shard->is_leaving &&
-           !shard->has_failed_store && !lanes_clock_is_off(shard) && !clocks_await_peers(shard) &&
-           !peer_yields(shard, shard->self, partition) && !shard->log_store->is_stalled &&
-           !moves_to_other_region(shard, partition);
+    return acceptor_of(shard, partition) != NULL && ring_is_owner(shard->ring, partition, shard->self) &&
+           ring_is_awaited(shard->ring, shard->self) && acceptor_is_in_sync(shard, partition) &&
+           roster_has_heard(shard) && !shard->has_failed_store && !lanes_clock_is_off(shard) &&
+           !leaves_it_to_others(shard, partition) && !peer_yields(shard, shard->self, partition) &&
+           !shard->log_store->is_stalled && !moves_to_other_region(shard, partition) &&
+           !awaits_connections(shard, partition);
 }
 
 bool pre_vote_precedes(const struct shard *shard, struct partition partition, struct member_index a,

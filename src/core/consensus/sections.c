@@ -130,14 +130,16 @@ void sections_send(struct shard *shard, struct leader *leader) {
     if (!has_changes && (news & ~(unsigned)NEWS_RETIRED) == 0) {
         return;
     }
+    const bool stores = leader->synced_index > leader->sent_index;
     const bool asks = (news & NEWS_QUESTION) != 0;
     const bool is_for_all = has_changes || (news & (NEWS_COMMITTED | NEWS_FOR_ALL)) != 0;
     const uint32_t all = voters_all(&leader->voters);
     const uint32_t urgent = (news & NEWS_FOR_ALL) != 0 || leader->voters.others != 0 || sections_are_hurried(leader)
                                 ? all
-                            : has_changes || asks ? choose_urgent(shard, leader, has_changes)
+                            : has_changes || asks ? choose_urgent(shard, leader, stores)
                                                   : 0;
-    const struct append_section common = next_section(shard, leader, urgent != 0);
+    struct append_section common = next_section(shard, leader, urgent != 0);
+    common.flags |= has_changes && !stores ? APPEND_UNSYNCED : 0;
     for (uint32_t place = 0; place < leader->voters.count; place++) {
         struct append_section section = common;
         if ((urgent & voter_bit(place)) != 0) {
@@ -150,6 +152,7 @@ void sections_send(struct shard *shard, struct leader *leader) {
     shard->leaders->appends += has_changes ? 1 : 0;
     shard->leaders->confirms += asks && !has_changes ? 1 : 0;
     leader->sent_index = leader->acceptor->log.head.index;
+    leader->sent_at = is_for_all ? shard_now(shard) : leader->sent_at;
     leader->announced = is_for_all ? common.commit : leader->announced;
     leader->news = is_for_all ? 0 : news & NEWS_RETIRED;
     buffer_clear(&leader->changes);

@@ -126,6 +126,11 @@ void term_end(struct shard *shard, struct leader *leader) {
     }
 }
 
+void term_end_without_majority(struct shard *shard, struct leader *leader) {
+    leader->outvoted_at = shard_now(shard);
+    term_end(shard, leader);
+}
+
 void term_resign(struct shard *shard, struct leader *leader) {
     if (leader->role == LEADER_SERVES && leader_awaits_majority(leader)) {
         term_set_role(shard, leader, LEADER_RESIGNS);

@@ -50,6 +50,7 @@ struct ballot_round {
     uint32_t asked;
     uint32_t granted;
     uint32_t declined;
+    bool awaits_all; /* a voter may have lost unsynced changes */
     struct node_id declined_for[HOLDERS_MOST];
     struct digest root; /* this replica's when it began */
     struct alarm alarm;
@@ -57,7 +58,8 @@ struct ballot_round {
 
 /* What a leader knows of one voter, which may be itself. */
 struct voter_progress {
-    uint64_t durable; /* these two as in an ACK */
+    uint64_t durable; /* these three as in an ACK */
+    uint64_t written;
     uint64_t merged;
     uint64_t confirmed;   /* the latest probe that it has answered without knowing a greater term */
     uint64_t refused;     /* the latest probe to which it has answered that it cannot count */
@@ -83,6 +85,7 @@ struct leader {
     enum leader_role role;
     struct term term;
     struct instant rests_until; /* it starts no election before then */
+    struct instant outvoted_at; /* an election or a term has last ended for lack of a majority */
     uint64_t greatest_counter;  /* of the terms that it has heard of */
     struct voters voters;
     uint32_t out_of_sync; /* the voters that have last said so */
@@ -97,6 +100,8 @@ struct leader {
     unsigned news;
     uint64_t commit;
     uint64_t announced;     /* the commit index of its last sections to all */
+    uint64_t synced_index;  /* of the latest change that counts only when it is durable */
+    struct instant sent_at; /* its last sections to all */
     uint64_t time_index;    /* of the latest change of the log's time */
     uint64_t hurried_index; /* entries up to this one are retired as fast as possible */
     uint64_t probe;         /* of its last sections */
@@ -122,6 +127,8 @@ struct leader_host {
     /* Merges a committed write into this replica's copy. Returns FOUND, PENDING if the caller must park on the key and
      * call again, or ERROR. */
     enum storage_status (*merge)(struct shard *shard, const struct log_entry *entry, const struct log_write *write);
+    /* This replica has merged all the entry's writes. Ships them to the other regions. */
+    void (*ship)(struct shard *shard, const struct log_entry *entry);
     /* The term is about to serve. Must lock the keys of the log's prepared entries. */
     void (*begin_term)(struct shard *shard, const struct leader *leader);
     /* Must end every request of the term. All waiters have been called. */
@@ -177,6 +184,7 @@ void term_schedule(struct shard *shard, struct leader *leader);
 void term_stand(struct shard *shard, struct partition partition);
 /* Each of these takes effect in term_finish(), because the caller may be using one of the term's requests. */
 void term_end(struct shard *shard, struct leader *leader);
+void term_end_without_majority(struct shard *shard, struct leader *leader);
 void term_resign(struct shard *shard, struct leader *leader);
 void term_hand_over(struct shard *shard, struct leader *leader);
 /* Call it when this replica's promise may have grown. The leader may be NULL. */

@@ -24,7 +24,7 @@ static bool is_undrained(const struct shard *shard) {
 void vote_copies_adopt(struct shard *shard) {
     struct vote_copies *copies = shard->vote_copies;
     const uint32_t count = ring_partition_count(shard->ring);
-    if (copies->of == NULL && shard->has_leaders) {
+    if (copies->of == NULL) {
         copies->of = ARENA_ARRAY(&shard->permanent, struct partition_copies, count);
     }
     if (copies->of != NULL) {
@@ -65,7 +65,7 @@ static bool ask(struct shard *shard, struct partition partition, unsigned places
 enum copies_news vote_copies_tick(struct shard *shard) {
     struct vote_copies *copies = shard->vote_copies;
     uint32_t asked = 0;
-    if (!shard->has_leaders || copies->is_complete || is_undrained(shard)) {
+    if (copies->is_complete || is_undrained(shard)) {
         return COPIES_NO_NEWS;
     }
     const bool has_begun = copies->awaits_drain;
@@ -119,6 +119,5 @@ bool vote_copies_take(struct shard *shard, struct member_index from, const struc
 }
 
 bool vote_copies_have(const struct shard *shard, struct partition partition, struct member_index peer) {
-    return !shard->has_leaders ||
-           (missing_places(shard, partition) & ring_replica_bit(shard->ring, partition, peer)) == 0;
+    return (missing_places(shard, partition) & ring_replica_bit(shard->ring, partition, peer)) == 0;
 }

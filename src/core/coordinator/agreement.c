@@ -1,22 +1,32 @@
 #include "coordinator/agreement.h"
 
 #include "consensus/expiry_time.h"
+#include "coordinator/bundle.h"
+#include "coordinator/commit.h"
+#include "coordinator/consistency.h"
+#include "coordinator/extra_copies.h"
 #include "coordinator/key_lock.h"
 #include "coordinator/lifecycle.h"
 #include "coordinator/merge_write.h"
-#include "coordinator/proposal_state.h"
+#include "coordinator/no_ops.h"
+#include "coordinator/repeats.h"
+#include "coordinator/rerouting.h"
 #include "coordinator/versioning.h"
-#include "failover/attempts.h"
+#include "coordinator/attempts.h"
+#include "links/lane.h"
 #include "links/progress.h"
 #include "links/speed.h"
 #include "queues/waits.h"
+#include "regions/shipping.h"
 
 /* ---- terms ---- */
 
 static void on_term(struct shard *shard, struct log_waiter *waiter, bool has_succeeded) {
     struct request *request = CONTAINER_OF(waiter, struct request, agreement.waiter);
     request->has_yielded = true;
-    if (has_succeeded) {
+    if (has_succeeded && request->operation.kind == OPERATION_MERGE) {
+        merge_write_begin(shard, request);
+    } else if (has_succeeded) {
         request_queue_again(shard, request);
     } else {
         request_redirect(shard, request);
@@ -28,19 +38,38 @@ void agreement_await_term(struct shard *shard, struct request *request) {
     leader_await_term(shard, request->partition, &request->agreement.waiter);
 }
 
-/* No request of an earlier term is left, so only another prepared entry could have the key. */
-static void lock_again(struct shard *shard, const struct log_entry *prepared, struct view key) {
-    const struct operation operation = {.kind = OPERATION_LOCK,
-                                        .flags = OPERATION_LINEARIZABLE,
-                                        .key = key,
-                                        .deadline_ms = shard->options.deadline_ms,
-                                        .lock.age = INT64_MAX};
-    if (key_lock_find(shard, key) == NULL) {
-        struct request *request =
-            request_new(shard, &operation, &(struct origin){.kind = ORIGIN_NOBODY}, prepared->partition);
-        key_lock_acquire(shard, request);
-        agreement_hold_for_transaction(shard, request, prepared->first_index);
+/* A request that needs no leader can have the key when a term begins. It ends, unless it only waits for W nodes. */
+static void take_lock_from(struct shard *shard, struct request *sloppy, struct request *request) {
+    ENSURE(!request_needs_leader(sloppy));
+    key_lock_take_over(shard, sloppy, request);
+    if (sloppy->write.is_sent) {
+        sloppy->agreement.needs_no_lock = true;
+    } else if (sloppy->state == REQUEST_LOCKED) {
+        request_leave(shard, sloppy);
+    } else {
+        request_finish_with(shard, sloppy, OUTCOME_NOREPLICAS, "");
     }
+}
+
+/* No request of an earlier term is left, so only another prepared entry or such a request could have the key. */
+static void lock_again(struct shard *shard, const struct log_entry *prepared, struct view key) {
+    struct operation operation = consistency_classify(
+        shard,
+        &(struct operation){
+            .kind = OPERATION_LOCK, .key = key, .deadline_ms = shard->options.deadline_ms, .lock.age = INT64_MAX});
+    operation.flags |= OPERATION_NEEDS_LEADER; /* its keyspace may have been switched */
+    struct request *holder = key_lock_holder(shard, key);
+    if (holder != NULL && request_needs_leader(holder)) {
+        return;
+    }
+    struct request *request =
+        request_new(shard, &operation, &(struct origin){.kind = ORIGIN_NOBODY}, prepared->partition);
+    if (holder != NULL) {
+        take_lock_from(shard, holder, request);
+    } else {
+        key_lock_acquire(shard, request);
+    }
+    agreement_hold_for_transaction(shard, request, prepared->first_index);
 }
 
 void agreement_begin_term(struct shard *shard, const struct leader *leader) {
@@ -52,10 +81,21 @@ void agreement_begin_term(struct shard *shard, const struct leader *leader) {
     }
 }
 
-/* The dots of an entry are in this replica's record only once it is merged. */
+/* The dots of an entry are in this replica's record only once it is merged. A write of an eventual key may
+ * need more than its commit, so it is sent again even then. */
 static void end_with_term(struct shard *shard, const struct leader *leader, struct request *request) {
     if (request->state == REQUEST_LOCKED) {
         request_leave(shard, request);
+        return;
+    }
+    if (request->state == REQUEST_COMMITTING || request->agreement.awaits_copies) {
+        request->agreement.needs_no_lock = true;
+        LIST_FOR_EACH (struct request, follower, waiting, &request->write.followers) {
+            follower->agreement.needs_no_lock = true;
+        }
+        request_unlock(shard, request);
+    }
+    if (request->agreement.needs_no_lock) {
         return;
     }
     if (request->state != REQUEST_AGREEING) {
@@ -63,7 +103,7 @@ static void end_with_term(struct shard *shard, const struct leader *leader, stru
         return;
     }
     versioning_retire_actor(shard, request);
-    if (request->agreement.index <= leader->commit && !request->agreement.is_part) {
+    if (request->agreement.index <= leader->commit && !request->agreement.is_part && request_is_linearizable(request)) {
         request_succeed(shard, request);
     } else {
         request_fail(shard, request);
@@ -71,14 +111,14 @@ static void end_with_term(struct shard *shard, const struct leader *leader, stru
 }
 
 /* A request that ends may end others, so this collects their ids first. The followers of a batch end with the request
- * that leads it, so the AGREEING ones go first. */
+ * that leads it, so those that have written go first. */
 void agreement_end_term(struct shard *shard, const struct leader *leader) {
     const struct list *lists[] = {&shard->coordinator->active, &shard->coordinator->locked};
     uint64_t *ids = NULL;
     size_t count = 0;
     for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
         LIST_FOR_EACH (const struct request, request, active, lists[i]) {
-            if (request->partition.value == leader->partition.value && request_is_linearizable(request)) {
+            if (request->partition.value == leader->partition.value && request_needs_leader(request)) {
                 ids = arena_grow(&shard->scratch, ids, count, sizeof(*ids));
                 ids[count++] = request->id;
             }
@@ -86,7 +126,7 @@ void agreement_end_term(struct shard *shard, const struct leader *leader) {
     }
     for (size_t i = 0; i < 2 * count; i++) {
         struct request *request = request_find(shard, ids[i % count]);
-        if (request != NULL && (i >= count || request->state == REQUEST_AGREEING)) {
+        if (request != NULL && (i >= count || request->write.is_sent)) {
             end_with_term(shard, leader, request);
         }
     }
@@ -98,7 +138,8 @@ void agreement_end_term(struct shard *shard, const struct leader *leader) {
 /* Waiting for a confirmation keeps the operation from spinning if the upkeep write fails at once. */
 static void restart_after_upkeep(struct shard *shard, struct request *request) {
     const struct operation upkeep = {.kind = OPERATION_UPKEEP,
-                                     .flags = OPERATION_LINEARIZABLE,
+                                     .flags =
+                                         OPERATION_NEEDS_LEADER | (request->operation.flags & OPERATION_LINEARIZABLE),
                                      .key = request->operation.key,
                                      .deadline_ms = shard->options.deadline_ms};
     const struct operation operation = request_remaining_operation(shard, request);
@@ -136,7 +177,7 @@ bool agreement_awaits_expiries(struct shard *shard, struct request *request, con
 static void enter(struct request *request, uint64_t index) {
     ENSURE(request->holds_key && index > 0);
     request->state = REQUEST_AGREEING;
-    request->write.round = 1;
+    request->write.is_sent = true;
     request->agreement.phase = AGREEMENT_PROPOSED;
     request->agreement.index = index;
 }
@@ -150,10 +191,17 @@ void agreement_hold_for_transaction(struct shard *shard, struct request *request
 
 /* The term can end before the entry is committed, so the clients of this node need attempts too. */
 static void open_own_attempt(struct shard *shard, struct request *request) {
-    if (request_is_local(request) && request->origin.kind != ORIGIN_NOBODY && ring_replica_count(shard->ring) > 1) {
-        request->agreement.attempt =
-            attempt_open(shard, &request->operation, shard->ring, request->partition, shard->self);
+    if (request_is_local(request) && request->origin.kind != ORIGIN_NOBODY &&
+        (ring_replica_count(shard->ring) > 1 || ring_phase(shard->ring) != RING_REST)) {
+        request->agreement.attempt = attempt_open(shard, &request->operation, request->partition);
     }
+}
+
+/* If not, the receipt has no reply, because it cannot tell whether W nodes have the write or a renewal was in time. */
+static bool commit_is_enough(const struct shard *shard, const struct request *request) {
+    const struct wall_time last_reply = {shard_wall(shard).ms + request_limit_ms(shard, request)};
+    return request_is_linearizable(request) || (!extra_copies_are_local(shard, &request->operation) &&
+                                                !expiry_is_due(request->write.renewal_deadline, last_reply));
 }
 
 void agreement_propose(struct shard *shard, struct request *request, struct view delta, struct hybrid_time latest) {
@@ -169,7 +217,8 @@ void agreement_propose(struct shard *shard, struct request *request, struct view
     LIST_FOR_EACH (struct request, follower, waiting, &request->write.followers) {
         open_own_attempt(shard, follower);
     }
-    const struct view receipts = proposal_receipts(shard, request, leader_keeps_replies(shard, leader));
+    const bool has_replies = leader_keeps_replies(shard, leader) && commit_is_enough(shard, request);
+    const struct view receipts = repeats_receipts(shard, request, has_replies);
     buffer_clear(change);
     log_change_write(change, &(struct log_change){
                                  .kind = LOG_WRITE, .epoch = request->epoch, .latest = latest, .receipts = receipts});
@@ -180,36 +229,99 @@ void agreement_propose(struct shard *shard, struct request *request, struct view
         return;
     }
     request->agreement.bytes = buffer_size(change);
-    enter(request, leader_append_encoded(shard, leader, buffer_view(change)));
+    enter(request,
+          leader_append_encoded(shard, leader, buffer_view(change), request->keyspace->durability != DURABILITY_SYNC));
 }
 
 struct request *agreement_holder(const struct shard *shard, const struct log_entry *entry, struct view key) {
     struct request *holder = key_lock_holder(shard, key);
-    const bool is_of_entry =
-        holder != NULL && holder->state == REQUEST_AGREEING && holder->agreement.index == entry->first_index;
+    const bool is_of_entry = holder != NULL && holder->state == REQUEST_AGREEING && !holder->agreement.awaits_copies &&
+                             holder->agreement.index == entry->first_index;
     return is_of_entry ? holder : NULL;
+}
+
+/* Other replicas may have purged a collection whose renewal comes after its deadline (shared/renewals.h). */
+static void finish_merged(struct shard *shard, struct request *request) {
+    (expiry_is_due(request->write.renewal_deadline, shard_wall(shard)) ? request_fail : request_succeed)(shard,
+                                                                                                         request);
+}
+
+static void on_copies_written(struct shard *shard, uint64_t id, const struct result *result) {
+    struct request *request = request_find(shard, id);
+    ENSURE(request != NULL && request->agreement.awaits_copies);
+    /* A pop is committed, and an error would lose its item. */
+    (result->outcome == OUTCOME_DONE || operation_is_pop(&request->operation) ? finish_merged : request_fail)(shard,
+                                                                                                              request);
+}
+
+static bool may_need_hints(const struct shard *shard, const struct request *request) {
+    return !request_is_linearizable(request) && !lanes_reach_all(shard) &&
+           ring_preference_length(request->ring) > ring_replica_count(request->ring);
+}
+
+/* A transaction's own node makes its extra copies. */
+static void take_merge(struct shard *shard, struct request *request, struct view delta) {
+    static const struct requester requester = {.answer = on_copies_written};
+    if (!request->agreement.is_part && extra_copies_are_needed(shard, &request->operation)) {
+        struct operation write = request_remaining_operation(shard, request);
+        write.deadline_ms /= operation_is_pop(&write) ? 2 : 1; /* its item must reach the client in time */
+        const struct origin origin = origin_of(&requester, request->id);
+        request_await_copies(shard, request);
+        extra_copies_write(shard, &write, delta, request->epoch, &origin);
+        return;
+    }
+    if (delta.size > 0 && may_need_hints(shard, request)) {
+        commit_send_hints(shard, request, delta);
+    }
+    finish_merged(shard, request);
+}
+
+/* A transaction may have been acknowledged at any time since its entry was appended. */
+void agreement_ship(struct shard *shard, const struct log_entry *entry) {
+    if (!shipping_is_on(shard)) {
+        return;
+    }
+    const struct bundle_frame outer = bundle_begin(shard, entry->partition);
+    struct reader writes = reader_of(entry->change.writes);
+    for (struct log_write write; log_write_read(&writes, &write);) {
+        if (write.delta.size > 0) {
+            const struct message_put put =
+                replica_put_message(shard, shard->ring, entry->partition, write.key, write.delta);
+            bundle_ship(shard, &put, entry->is_inherited ? (struct instant){1} : entry->since);
+        }
+    }
+    bundle_end(shard, outer);
 }
 
 enum storage_status agreement_merge(struct shard *shard, const struct log_entry *entry, const struct log_write *write) {
     struct request *holder = agreement_holder(shard, entry, write->key);
-    const enum storage_status status = merge_write_from_log(shard, entry->partition, write, holder);
+    const enum storage_status status =
+        write->delta.size > 0 ? merge_write_from_log(shard, entry->partition, write, holder) : STORAGE_FOUND;
     if (status == STORAGE_FOUND && holder != NULL) {
-        request_succeed(shard, holder);
+        take_merge(shard, holder, write->delta);
     }
     return status;
 }
 
-/* A large entry takes time to send, and a long task to merge. */
+/* A large entry takes time to send, and a long task to merge. Extra copies have a deadline of their own. */
 void agreement_on_deadline(struct shard *shard, struct request *request) {
     const uint64_t limit_ms =
         request->operation.deadline_ms + 2 * (request->write.task_ms + progress_pace_ms(request->agreement.bytes));
-    if (shard_now(shard).ns < instant_after_ms(request->begun, limit_ms).ns ||
+    const bool awaits_copies =
+        request->agreement.awaits_copies && shard_now(shard).ns < write_scope_limit(shard, request).ns;
+    if (awaits_copies || shard_now(shard).ns < instant_after_ms(request->begun, limit_ms).ns ||
         progress_is_back(shard->progress, shard_now(shard)) || speed_excuses_delay(shard, request->begun, limit_ms)) {
-        shard->up.still_working(shard, &request->origin);
+        if (!awaits_copies) {
+            shard->up.still_working(shard, &request->origin);
+        }
         request_schedule_progress_check(shard, request);
         return;
     }
     timers_schedule(&shard->timers, &request->deadline.timer,
                     instant_after_ms(shard_now(shard), shard->options.deadline_ms));
+    if (request->agreement.awaits_copies && request->agreement.attempt != NULL) { /* another copy would only wait too */
+        attempt_close(shard, request->agreement.attempt);
+        request->agreement.attempt = NULL;
+    }
     request_disown(shard, request);
 }

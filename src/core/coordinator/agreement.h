@@ -1,4 +1,4 @@
-/* The phase that a request on a linearizable key has in addition. Its coordinator is the partition's leader
+/* The phase that a request has in addition if it needs a leader. Its coordinator is the partition's leader
  * (consensus/leader.h), which reads and applies as usual, but stores only what its log has committed.
  *
  *     waits for an election --> READING --> APPLYING --+--> AGREEING --its entry is merged here--> answered
@@ -20,8 +20,9 @@
 
 /* The request of a replica that may serve waits for its term to begin. */
 void agreement_await_term(struct shard *shard, struct request *request);
-/* These three serve `struct leader_host`. */
+/* These four serve `struct leader_host`. */
 enum storage_status agreement_merge(struct shard *shard, const struct log_entry *entry, const struct log_write *write);
+void agreement_ship(struct shard *shard, const struct log_entry *entry);
 void agreement_begin_term(struct shard *shard, const struct leader *leader);
 void agreement_end_term(struct shard *shard, const struct leader *leader);
 

@@ -9,16 +9,13 @@
 #include "coordinator/long_reads.h"
 #include "coordinator/long_writes.h"
 #include "coordinator/no_ops.h"
-#include "coordinator/optimistic.h"
 #include "coordinator/participants.h"
 #include "coordinator/read.h"
 #include "coordinator/repeats.h"
 #include "coordinator/request_events.h"
-#include "coordinator/second_round.h"
 #include "coordinator/versioning.h"
 #include "coordinator/write_obstacle.h"
 #include "members/flush.h"
-#include "queues/item_leases.h"
 #include "queues/waits.h"
 #include "queues/woken_clients.h"
 #include "wire/limit_errors.h"
@@ -26,7 +23,7 @@
 #include "replica/collections/collections.h"
 #include "replica/due.h"
 #include "replica/sync/informed.h"
-#include "wire/attempt_message.h"
+#include "wire/receipt.h"
 #include "wire/operation_cost.h"
 
 enum {
@@ -64,12 +61,9 @@ static enum step_outcome refuse(const char *error, struct result *ret_result) {
 
 /* ---- admission ---- */
 
-/* A write must not take effect after its client was told that it failed. A client of this node is told by this request
- * itself, so its second round may be late. */
+/* A write must not take effect after its client was told that it failed. */
 static bool is_too_late(const struct shard *shard, const struct request *request) {
-    bool has_no_limit = request->write.round > 0 && (request->origin.kind == ORIGIN_CLIENT ||
-                                                     origin_has(&request->origin, REQUESTER_SERVES_CLIENT));
-    return !has_no_limit && shard_now(shard).ns >= request->version_until.ns;
+    return shard_now(shard).ns >= request->version_until.ns;
 }
 
 /* With a strict quorum, a SET must replace every earlier write, but replicas cannot report what they have lost. */
@@ -81,9 +75,8 @@ static bool needs_lost_writes(const struct shard *shard, const struct request *r
 /* Returns false if the request has ended, because it is too late or cannot get its quorum. A script may turn out to
  * write nothing, so its nodes are counted after it has run (transactions/execution/single_key.h). */
 static bool admit(struct shard *shard, struct request *request) {
-    bool is_first_round = request->write.round == 0;
-    bool needs_nodes = is_first_round && request->operation.kind != OPERATION_PROGRAM;
-    request->state = is_first_round ? REQUEST_APPLYING : REQUEST_COMMITTING;
+    bool needs_nodes = request->operation.kind != OPERATION_PROGRAM;
+    request->state = REQUEST_APPLYING;
     if (is_too_late(shard, request) || (needs_nodes && !participants_suffice_to_write(shard, request))) {
         request_fail(shard, request);
         return false;
@@ -141,9 +134,6 @@ static struct apply_env env_of(struct shard *shard, const struct request *reques
         env.read_bytes_max = shard->load.budget.command_bytes;
         env.short_reads_max = long_read_is_allowed(request) ? long_reads_short_max(shard, operation) : 0;
         env.short_changes_max = writes && operation->context.size == 0 ? shard->options.long_write_elements : 0;
-        if (writes || operation_is(&request->operation, TRAIT_SLEEPS)) {
-            env.leased_count = item_leases_of(shard, operation->key, &env.leased);
-        }
     }
     return env;
 }
@@ -155,7 +145,7 @@ static bool policy_allows(const struct shard *shard, const struct request *evict
            (!policy_is_volatile(keyspace->policy) || (eviction->operation.ttl_conditions & TTL_IF_SOME) != 0);
 }
 
-/* A second round has passed its conditions already, and a DEL that could not read has nothing to check them against. */
+/* A DEL that could not read has nothing to check its conditions against. */
 static struct result evaluate(struct shard *shard, const struct request *request, const struct object *object,
                               struct apply_env env, struct effect *ret_effect) {
     struct context *context = ARENA_ARRAY(&shard->scratch, struct context, 1);
@@ -163,36 +153,17 @@ static struct result evaluate(struct shard *shard, const struct request *request
         *ret_effect = (struct effect){.kind = EFFECT_NONE};
         return (struct result){.outcome = OUTCOME_REFUSED, .detail = VIEW("ERR invalid context")};
     }
-    if (operation_evicts(&request->operation) && request->write.round == 0 && !policy_allows(shard, request)) {
+    if (operation_evicts(&request->operation) && !policy_allows(shard, request)) {
         *ret_effect = (struct effect){.kind = EFFECT_NONE};
         return (struct result){.outcome = OUTCOME_UNCHANGED};
     }
     env.context = context;
     env.live_runs = shard->due->runs;
-    if (request->write.round == 0 && request->write.mode != WRITE_UNREAD) {
+    if (request->write.mode != WRITE_UNREAD) {
         return apply_evaluate(object, &request->operation, &env, ret_effect);
     }
     const struct operation unconditional = apply_without_conditions(&request->operation);
-    struct result result = apply_evaluate(object, &unconditional, &env, ret_effect);
-    if (request->write.round > 0 && ret_effect->kind == EFFECT_VALUE) {
-        second_round_adjust(shard, request, object, ret_effect);
-    }
-    if (result.outcome == OUTCOME_UNCHANGED) {
-        result.outcome = OUTCOME_DONE; /* the key has gone since an EXPIRE's first round */
-    }
-    return result;
-}
-
-/* An item that is being removed keeps its lease until the write succeeds, because its client has it already. */
-static void update_leases(struct shard *shard, struct request *request, const struct effect *effect) {
-    if (effect->releases.size > 0 && effect->kind != EFFECT_NONE) {
-        request_keep(shard, &request->write.removed_item, effect->releases);
-    } else if (effect->releases.size > 0) {
-        item_leases_end(shard, request->operation.key, effect->releases);
-    }
-    if (effect->leases.size > 0) {
-        item_leases_grant(shard, request->operation.key, effect->leases);
-    }
+    return apply_evaluate(object, &unconditional, &env, ret_effect);
 }
 
 /* Reading the clock would be a noticeable part of a plain operation, whose cost follows from its size anyway. */
@@ -213,14 +184,13 @@ bool batch_apply_read(struct shard *shard, struct request *request, const struct
         return false;
     }
     *ret_is_long = effect.is_long;
-    update_leases(shard, request, &effect);
     return true;
 }
 
 /* Only a write that has read the key has anything to report about it. */
 static void keep_reply(struct shard *shard, struct request *request, const struct result *result) {
     bool has_read = request->write.mode != WRITE_UNREAD && request_reads_before_writing(request);
-    if (request->write.round == 0 && (has_read || operation_is(&request->operation, TRAIT_COMMAND))) {
+    if ((has_read || operation_is(&request->operation, TRAIT_COMMAND))) {
         request->reply.outcome = result->outcome;
         request->reply.reason = result->reason;
         request_keep(shard, &request->reply.object, result->object);
@@ -258,13 +228,13 @@ static enum step_outcome prepare_single(struct shard *shard, struct batch *batch
         return STEP_LEFT;
     }
     /* Routing has checked only this node's disk for a string. */
-    const bool lacks_space = participants_lack_space(shard, request) && !load_disk_is_full(&shard->load) &&
-                             request->write.round == 0 && stores_value(effect);
+    const bool lacks_space =
+        participants_lack_space(shard, request) && !load_disk_is_full(&shard->load) && stores_value(effect);
     if ((effect->grows || lacks_space) && !commit_has_room_to_grow(shard, request)) {
         *ret_result = commit_growth_refusal(shard, request);
         return STEP_REFUSED;
     }
-    if (request->keyspace->max_bytes != 0 && request->write.round == 0 && stores_value(effect) &&
+    if (request->keyspace->max_bytes != 0 && stores_value(effect) &&
         cache_index_is_full(shard, request->operation.key)) {
         return refuse(BUDGET_FULL_DETAIL, ret_result);
     }
@@ -293,7 +263,7 @@ static enum step_outcome reserve_memory(struct shard *shard, const struct batch 
                                         const struct result *result) {
     const size_t computed_bytes = request->write.computed.size;
     const size_t bytes = result->object.size > computed_bytes ? result->object.size : computed_bytes;
-    if (!request_reads_before_writing(request) || request->write.round > 0 ||
+    if (!request_reads_before_writing(request) ||
         !large_writes_must_wait(shard, &request->operation, &request->origin, bytes)) {
         return STEP_APPLIED;
     }
@@ -305,7 +275,7 @@ static enum step_outcome reserve_memory(struct shard *shard, const struct batch 
 }
 
 static void start_relative_ttl(struct operation *operation, struct wall_time now) {
-    if (operation_is_linearizable(operation) &&
+    if (operation_needs_leader(operation) &&
         (operation->kind == OPERATION_PUT || operation->kind == OPERATION_EXPIRE) && operation->ttl.duration_ms != 0 &&
         operation->ttl.duration_ms <= INT64_MAX - now.ms) {
         operation->expires_at_ms = now.ms + operation->ttl.duration_ms;
@@ -322,10 +292,6 @@ static enum step_outcome apply_operation(struct shard *shard, struct batch *batc
     *ret_result = evaluate(shard, request, &draft->object, env, effect);
     blob_give(&shard->blobs, &request->write.computed);
     request->write.computed = effect->computed;
-    if (request->write.mode == WRITE_OPTIMISTIC && !optimistic_suits_effect(ret_result, effect)) {
-        read_begin(shard, request);
-        return STEP_LEFT;
-    }
     if (ret_result->outcome == OUTCOME_REFUSED) {
         return STEP_REFUSED;
     }
@@ -336,7 +302,7 @@ static enum step_outcome apply_operation(struct shard *shard, struct batch *batc
     if (reserved != STEP_APPLIED) {
         return reserved;
     }
-    if (shard->notify_flags != 0 && request->write.round == 0) {
+    if (shard->notify_flags != 0) {
         request_events_keep(shard, request, &draft->object, ret_result->outcome, effect);
     }
     if (is_series(batch->leader)) {
@@ -353,7 +319,6 @@ static enum step_outcome apply_operation(struct shard *shard, struct batch *batc
         *ret_result = result_refused(REASON_LIMIT, VIEW(LIMIT_ERROR_HISTORY));
         return STEP_REFUSED;
     }
-    update_leases(shard, request, effect);
     keep_reply_context(shard, batch, request, stamp);
     request->write.has_no_op = (effect->kind == EFFECT_NONE || !draft->is_changed) &&
                                operation_was_no_op(shard, &request->operation, &draft->object, ret_result);
@@ -384,9 +349,10 @@ static enum step_outcome apply_request(struct shard *shard, struct batch *batch,
 
 static bool may_share(const struct request *request) {
     const struct operation *operation = &request->operation;
-    const bool is_alone = operation_is(operation, TRAIT_TRANSACTION) || operation->kind == OPERATION_LOCK ||
-                          operation->kind == OPERATION_UPKEEP || operation->kind == OPERATION_RESTORE ||
-                          request_has(request, OPERATION_GIVES_WAY);
+    const bool returns_context = operation->kind == OPERATION_PUT && !request_has(request, OPERATION_PLAIN);
+    const bool is_alone = returns_context || operation_is(operation, TRAIT_TRANSACTION) ||
+                          operation->kind == OPERATION_LOCK || operation->kind == OPERATION_UPKEEP ||
+                          operation->kind == OPERATION_RESTORE || request_has(request, OPERATION_GIVES_WAY);
     return !is_alone && request_reads_before_writing(request) && operation->context.size == 0 &&
            operation->value.size < LARGE_VALUE_BYTES;
 }
@@ -397,7 +363,8 @@ static bool may_use_read_of(const struct shard *shard, const struct request *lea
     bool has_same_quorums = one->read_quorum == other->read_quorum && one->write_quorum == other->write_quorum &&
                             one->primary_read_quorum == other->primary_read_quorum &&
                             one->primary_write_quorum == other->primary_write_quorum &&
-                            one->awaits_all_regions == other->awaits_all_regions;
+                            one->awaits_all_regions == other->awaits_all_regions &&
+                            ((one->flags ^ other->flags) & OPERATION_PATH_FLAGS) == 0;
     return has_same_quorums && follower->id < leader->read.first_late &&
            shard_now(shard).ns < follower->version_until.ns;
 }
@@ -426,10 +393,7 @@ static bool must_yield_to_blocked(const struct shard *shard, const struct batch 
 /* `first` is the first attempt in the batch so far. A repeated one is alone, or the batch could have it twice. */
 static bool attempt_may_join(const struct shard *shard, const struct attempt *first, const struct request *follower) {
     const struct attempt *attempt = &follower->operation.attempt;
-    if (request_is_linearizable(follower)) {
-        return !first->is_repeated && !attempt->is_repeated && repeats_admit(shard, follower->partition, attempt);
-    }
-    return attempts_share_witnesses(first, attempt);
+    return !first->is_repeated && !attempt->is_repeated && repeats_admit(shard, follower->partition, attempt);
 }
 
 static bool is_full(const struct batch *batch) {
@@ -476,8 +440,6 @@ static void run_single(struct shard *shard, struct batch *batch) {
     }
     if (outcome == STEP_REFUSED) {
         request_refuse_because(shard, request, result.reason, result.detail);
-    } else if (request->write.mode == WRITE_OPTIMISTIC && !batch->draft.is_changed) {
-        read_begin(shard, request);
     } else if (batch->draft.is_changed) {
         commit(shard, batch);
     } else {
@@ -513,7 +475,7 @@ static void run_series(struct shard *shard, struct batch *batch) {
 /* A plain SET of a string is spared the lookup of its database's flush timestamp. */
 static bool may_touch_part(const struct request *leader, const struct copy *copy) {
     return copy->object.collection != NULL || is_series(leader) || operation_is(&leader->operation, TRAIT_COMMAND) ||
-           leader->operation.kind == OPERATION_RESTORE || leader->write.reported.size > 0;
+           leader->operation.kind == OPERATION_RESTORE;
 }
 
 static void run(struct shard *shard, struct request *leader, struct copy *copy) {
@@ -546,7 +508,7 @@ static void run(struct shard *shard, struct request *leader, struct copy *copy) 
 }
 
 void batch_after_read(struct shard *shard, struct request *request, struct copy *copy) {
-    if (request->write.round == 0 && may_share(request) && commit_has_room_to_grow(shard, request) &&
+    if (may_share(request) && !copy->is_head && commit_has_room_to_grow(shard, request) &&
         next_follower(shard, request, NULL) != NULL) {
         request->write.mode = WRITE_SHARED;
     }
@@ -565,7 +527,7 @@ static bool must_read_again(const struct shard *shard, const struct request *req
     bool is_expire = request->operation.kind == OPERATION_EXPIRE;
     bool is_on_string = !is_series(request) && !operation_is(&request->operation, TRAIT_COMMAND);
     bool is_unread_delete = is_on_string && request->write.mode == WRITE_UNREAD;
-    if (!request_reads_before_writing(request) || is_unread_delete || (request->write.round > 0 && !is_expire)) {
+    if (!request_reads_before_writing(request) || is_unread_delete) {
         return false;
     }
     /* A fallback deletes its hint after hinted handoff. */
@@ -574,37 +536,11 @@ static bool must_read_again(const struct shard *shard, const struct request *req
 }
 
 static void run_on_loaded(struct shard *shard, struct request *request, struct copy *copy) {
-    bool is_second_round = request->write.round > 0;
     if (must_read_again(shard, request, copy)) {
-        read_begin(shard, request);
-    } else if (is_second_round && request_lost_data(shard, request)) {
-        request_fail(shard, request); /* a write that replaced the first round's value may be lost too */
-    } else if (is_second_round && !lifetimes_begin_second_round(shard, request, copy)) {
-        request_fail(shard, request);
-    } else if (is_second_round && second_round_is_obsolete(shard, request, copy)) {
-        blob_give(&shard->blobs, &request->write.siblings); /* they are the later write's concern now */
-        commit_advance(shard, request);
-    } else if (request->write.mode == WRITE_OPTIMISTIC && !optimistic_suits_copy(shard, request, copy)) {
         read_begin(shard, request);
     } else {
         run(shard, request, copy);
     }
-}
-
-/* The first round of a plain SET needs the versions of the old values, but not their bytes. */
-static bool needs_only_versions(const struct request *request) {
-    return request->write.round == 0 && request_has(request, OPERATION_PLAIN) &&
-           !request_reads_before_writing(request) && !request_has(request, OPERATION_GIVES_WAY);
-}
-
-static enum storage_status load_copy(struct shard *shard, const struct request *request, struct copy *ret_copy) {
-    struct view key = request->operation.key;
-    if (needs_only_versions(request) && replica_load_head(shard, request->partition, key, ret_copy)) {
-        return STORAGE_FOUND;
-    }
-    return request->write.mode == WRITE_OPTIMISTIC
-               ? replica_load(shard, request->partition, key, ret_copy)
-               : collections_load_prepared(shard, request->partition, key, ret_copy);
 }
 
 void batch_begin(struct shard *shard, struct request *request) {
@@ -612,14 +548,7 @@ void batch_begin(struct shard *shard, struct request *request) {
     if (!admit(shard, request)) {
         return;
     }
-    struct request *holder = request->holds_key ? NULL : key_lock_holder(shard, request->operation.key);
-    if (holder != NULL && holder->state == REQUEST_PROPOSED) {
-        /* The store lacks the proposal, which may have replaced this request's first round. */
-        holder->write.delays_unlocked_write = true;
-        request_await_timestamp(shard, request);
-        return;
-    }
-    enum storage_status status = load_copy(shard, request, &copy);
+    enum storage_status status = collections_load_prepared(shard, request->partition, request->operation.key, &copy);
     if (status == STORAGE_PENDING) {
         request_await_disk(shard, request, WAIT_DISK);
     } else if (status == STORAGE_DAMAGED || status == STORAGE_ERROR) {
@@ -642,13 +571,11 @@ static void commit_long(struct shard *shard, struct request *request, struct cop
         request_refuse_because(shard, request, write->result.reason, write->result.detail);
     } else if (!write->draft.is_changed) {
         request->write.has_no_op = operation_was_no_op(shard, &request->operation, &copy->object, &write->result);
-        update_leases(shard, request, &write->effect);
         request_finish(shard, request, &write->result);
     } else if (!participants_suffice_to_write(shard, request)) {
         request_fail(shard, request);
     } else {
         keep_reply(shard, request, &write->result);
-        update_leases(shard, request, &write->effect);
         request->write.arrivals = write->draft.arrivals;
         commit_draft(shard, request, copy, &write->draft, &write->effect, &(struct write_log){0});
     }

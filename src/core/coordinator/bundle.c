@@ -42,7 +42,7 @@ static struct bundle_part *part_of(struct bundle *bundle, struct member_index me
 }
 
 static bool takes(const struct bundle *bundle, const struct message_put *put) {
-    return bundle->open.is_open && put->partition.value == bundle->open.partition.value && !MUTANT(GROUP_IN_PIECES);
+    return bundle->open.is_open && put->partition.value == bundle->open.partition.value;
 }
 
 bool bundle_add(struct shard *shard, struct member_index member, const struct message_put *put) {
@@ -77,6 +77,8 @@ void bundle_ship(struct shard *shard, const struct message_put *put, struct inst
     group_add_put(&shard->bundle->shipped, put);
     if (MUTANT(SHIPMENT_SPLITS_BATCH) || !takes(shard->bundle, put)) {
         ship_from(shard, offset, put->partition, since);
+    } else if (shard->bundle->open.since.ns == 0 || since.ns < shard->bundle->open.since.ns) {
+        shard->bundle->open.since = since;
     }
 }
 
@@ -105,7 +107,7 @@ void bundle_end(struct shard *shard, struct bundle_frame outer) {
         buffer_clear(&part->puts);
         buffer_shrink(&part->puts, 64 * 1024);
     }
-    ship_from(shard, bundle->open.first_shipped, bundle->open.partition, shard_now(shard));
+    ship_from(shard, bundle->open.first_shipped, bundle->open.partition, bundle->open.since);
     bundle->part_count = bundle->open.first;
     bundle->open = outer;
 }

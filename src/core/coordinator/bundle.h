@@ -19,6 +19,7 @@ struct bundle_frame {
     bool is_open;
     struct partition partition;
     uint32_t first;       /* of its parts */
+    struct instant since; /* the earliest of those PUTs, or 0 */
     size_t first_shipped; /* where its PUTs begin in `shipped` */
 };
 

@@ -3,17 +3,13 @@
 #include "base/numbers.h"
 #include "coordinator/batch.h"
 #include "coordinator/bundle.h"
-#include "coordinator/early_reply.h"
 #include "coordinator/lifecycle.h"
 #include "coordinator/lifetimes.h"
-#include "coordinator/optimistic.h"
 #include "coordinator/participants.h"
-#include "coordinator/proposal_state.h"
 #include "coordinator/read.h"
-#include "coordinator/second_round.h"
 #include "coordinator/versioning.h"
 #include "coordinator/write_obstacle.h"
-#include "failover/attempts.h"
+#include "coordinator/attempts.h"
 #include "links/member_space.h"
 #include "links/progress.h"
 #include "regions/shipping.h"
@@ -118,7 +114,7 @@ static void trace_write(struct shard *shard, const struct request *request, cons
                                         .object = &object,
                                         .elements = write->elements,
                                         .is_eviction = operation_evicts(&request->operation),
-                                        .is_proposed = request->state == REQUEST_PROPOSED,
+                                        .is_proposed = request->state == REQUEST_AGREEING,
                                         .is_hint = request_writes_hint(shard, request)});
 }
 
@@ -132,11 +128,17 @@ static void trace_writes(struct shard *shard, const struct request *request, con
     }
 }
 
-static void trace_proposal(struct shard *shard, const struct request *request, const struct draft *draft,
-                           const struct element_write *elements, const struct write_log *log) {
-    request_trace(shard, request, (struct trace_record){.kind = TRACE_PROPOSED, .object = &draft->object});
-    const struct view object = arena_copy(&shard->scratch, encode(shard, &draft->object));
-    trace_writes(shard, request, &(struct logged_write){request->write.dot, object, elements}, log);
+/* A request that the log has refused has no entry. */
+static void trace_entry(struct shard *shard, const struct request *request, const struct draft *draft,
+                        const struct element_write *elements, const struct write_log *log) {
+    if (request->state == REQUEST_AGREEING && request->operation.kind == OPERATION_EXPIRE) {
+        request_trace(shard, request, (struct trace_record){.kind = TRACE_EXPIRY_SET, .object = &draft->object});
+    }
+    if (request->state == REQUEST_AGREEING) {
+        request_trace(shard, request, (struct trace_record){.kind = TRACE_PROPOSED, .object = &draft->object});
+        const struct view object = arena_copy(&shard->scratch, encode(shard, &draft->object));
+        trace_writes(shard, request, &(struct logged_write){request->write.dot, object, elements}, log);
+    }
 }
 
 static void trace_hint(struct shard *shard, const struct request *request, const struct participant *fallback) {
@@ -146,9 +148,9 @@ static void trace_hint(struct shard *shard, const struct request *request, const
 
 /* ---- sending ---- */
 
-enum urgency { SEND_NOW, SEND_LATER, SEND_WITH_OFFER /* now, to the sender (early_reply.h) */ };
+enum urgency { SEND_NOW, SEND_LATER };
 
-/* How many other replicas get the write at once: N-1, or fewer if the partition is stable and healthy. */
+/* How many other replicas get the write at once: N-1, or W-1 if the partition is stable and healthy. */
 static uint32_t count_urgent(const struct shard *shard, const struct request *request) {
     const struct quorum *quorum = &request->quorum;
     bool is_healthy = quorum->placements[PLACEMENT_OTHER].replica_count == 0 && quorum->self < quorum->replica_count &&
@@ -156,7 +158,7 @@ static uint32_t count_urgent(const struct shard *shard, const struct request *re
     for (uint32_t i = 0; i < quorum->replica_count && is_healthy; i++) {
         is_healthy = participant_is_reachable(shard, request, &quorum->participants[i]);
     }
-    return is_healthy ? quorum_answers_awaited(quorum) : quorum->replica_count - 1U;
+    return is_healthy ? quorum->placements[PLACEMENT_READ].write_quorum - 1U : quorum->replica_count - 1U;
 }
 
 /* Nothing slows down the writes for a replica that the quorum does not wait for. Such a replica therefore misses writes
@@ -177,10 +179,8 @@ static bool others_suffice(struct shard *shard, struct request *request, const s
            count >= count_urgent(shard, request);
 }
 
-/* `proposal` may be NULL. */
-static void send_put_with(struct shard *shard, struct request *request, struct participant *participant,
-                          struct view object, const struct digest *base, enum urgency urgency,
-                          const struct proposal *proposal) {
+static void send_put(struct shard *shard, struct request *request, struct participant *participant, struct view object,
+                     enum urgency urgency) {
     struct member_index member = participant->member;
     struct buffer *output = NULL;
     bool must_wait = unsynced_batches_have(shard, request->operation.key);
@@ -198,44 +198,19 @@ static void send_put_with(struct shard *shard, struct request *request, struct p
     struct message_put put =
         replica_put_message(shard, request->ring, request->partition, request->operation.key, object);
     put.request = request_wire_id(request);
-    put.flags = second_round_check(request) != SIBLINGS_IGNORED ? PUT_NAME_KEPT : 0;
-    if (urgency == SEND_LATER) {
-        put.flags |= PUT_PATIENT;
-    } else if (urgency == SEND_WITH_OFFER) {
-        put.flags |= PUT_TO_SENDER;
-        put.operation = request->origin.token;
-        request->write.early_reply = EARLY_REPLY_OFFERED;
-    }
+    put.flags = urgency == SEND_LATER ? PUT_PATIENT : 0;
     if (!quorum_is_replica(&request->quorum, participant)) {
         put.flags |= PUT_HINT;
         put.hint_for = participant_replica_id(request, participant);
         trace_hint(shard, request, participant);
     }
-    if (base != NULL) {
-        put.flags |= PUT_CHANGE;
-        put.before = *base;
-    }
-    if (proposal != NULL) {
-        message_encode_put_with_proposal(output, &shard->attempts->field, &put, proposal);
-    } else if (must_wait || !bundle_add(shard, member, &put)) {
+    if (must_wait || !bundle_add(shard, member, &put)) {
         message_encode_put(output, &put);
     }
     participant_mark_asked(shard, participant);
 }
 
-static void send_put(struct shard *shard, struct request *request, struct participant *participant, struct view object,
-                     const struct digest *base, enum urgency urgency) {
-    ENSURE(request->write.witnessing == NULL);
-    send_put_with(shard, request, participant, object, base, urgency, NULL);
-}
-
-bool commit_send_proposal(struct shard *shard, struct request *request, struct participant *replica,
-                          const struct proposal *proposal, const struct digest *base) {
-    send_put_with(shard, request, replica, blob_view(&request->write.whole), base, SEND_NOW, proposal);
-    return replica->state == PARTICIPANT_ASKED;
-}
-
-static void send_to_regions(struct shard *shard, struct request *request, struct view object, struct instant since) {
+static void send_to_regions(struct shard *shard, struct request *request, struct view object) {
     if (write_scope_is_all_regions(shard, &request->operation)) {
         request->write.receipts = (struct write_receipts){.put = request_wire_id(request)};
     }
@@ -243,7 +218,7 @@ static void send_to_regions(struct shard *shard, struct request *request, struct
         struct message_put put =
             replica_put_message(shard, request->ring, request->partition, request->operation.key, object);
         put.request = request->write.receipts.put;
-        bundle_ship(shard, &put, since);
+        bundle_ship(shard, &put, shard_now(shard));
     }
 }
 
@@ -269,25 +244,11 @@ static struct participant *most_urgent(struct shard *shard, struct request *requ
     return best;
 }
 
-void commit_send_to_replicas(struct shard *shard, struct request *request, struct view object,
-                             const struct digest *base) {
-    uint32_t urgent = count_urgent(shard, request);
-    struct participant *replica = early_reply_candidate(shard, request, object.size);
-    if (replica != NULL) {
-        send_put(shard, request, replica, object, base, SEND_WITH_OFFER);
-    }
-    for (uint32_t count = replica != NULL ? 1 : 0; (replica = most_urgent(shard, request)) != NULL; count++) {
-        send_put(shard, request, replica, object, base, count < urgent ? SEND_NOW : SEND_LATER);
-    }
-}
-
-void commit_send_to_fastest(struct shard *shard, struct request *request, struct view object,
-                            const struct digest *base) {
-    uint32_t urgent = count_urgent(shard, request);
+static void send_to_replicas(struct shard *shard, struct request *request, struct view object) {
+    const uint32_t urgent = count_urgent(shard, request);
     struct participant *replica;
-    for (uint32_t count = 0; (count == 0 || count < urgent) && (replica = most_urgent(shard, request)) != NULL;
-         count++) {
-        send_put(shard, request, replica, object, base, SEND_NOW);
+    for (uint32_t count = 0; (replica = most_urgent(shard, request)) != NULL; count++) {
+        send_put(shard, request, replica, object, count < urgent ? SEND_NOW : SEND_LATER);
     }
 }
 
@@ -329,17 +290,33 @@ static void send_hints(struct shard *shard, struct request *request, struct view
                                            ? participants_add_fallback(shard, request, i)
                                            : NULL;
         if (fallback != NULL) {
-            send_put(shard, request, fallback, object, NULL, SEND_NOW);
+            send_put(shard, request, fallback, object, SEND_NOW);
         }
     }
 }
 
-/* Whether the copy has the round's write, or a later one that replaced it. EXPIRE and RESTORE have no dot to check. */
+void commit_send_hints(struct shard *shard, struct request *request, struct view delta) {
+    struct quorum *quorum = &request->quorum;
+    struct operation sloppy = request->operation;
+    ENSURE(request->state == REQUEST_AGREEING && !request_is_linearizable(request));
+    sloppy.flags |= OPERATION_SLOPPY;
+    participants_begin_write(shard, request);
+    quorum_set_sizes(quorum, &sloppy, request->keyspace, quorum->placements[PLACEMENT_READ].replica_count,
+                     quorum->placements[PLACEMENT_OTHER].replica_count);
+    for (uint32_t i = 0; i < quorum->replica_count; i++) {
+        if (!participant_is_reachable(shard, request, &quorum->participants[i])) {
+            quorum->participants[i].state = PARTICIPANT_FAILED;
+        }
+    }
+    send_hints(shard, request, delta);
+}
+
+/* Whether the copy has the write, or a later one that replaced it. EXPIRE and RESTORE have no dot to check. */
 static bool copy_has_write(const struct request *request, const struct copy *copy) {
     return request->write.dot.n == 0 || context_contains(&copy->object.context, request->write.dot);
 }
 
-/* Sends hints later in a round, from this node's copy as it is by then. If the copy lacks the write, its record has
+/* Sends hints later, from this node's copy as it is by then. If the copy lacks the write, its record has
  * vanished from the disk. A fallback that stored such a copy would be counted for a write that it does not have. */
 static void send_hints_from_store(struct shard *shard, struct request *request) {
     struct copy copy;
@@ -370,10 +347,10 @@ static void send_hints_from_store(struct shard *shard, struct request *request) 
 static void send_whole(struct shard *shard, struct request *request, struct participant *replica) {
     struct copy copy;
     if (request->write.whole.size > 0) {
-        send_put(shard, request, replica, blob_view(&request->write.whole), NULL, SEND_NOW);
+        send_put(shard, request, replica, blob_view(&request->write.whole), SEND_NOW);
     } else if (replica_load(shard, request->partition, request->operation.key, &copy) == STORAGE_FOUND &&
                copy_has_write(request, &copy)) {
-        send_put(shard, request, replica, copy.record.object_bytes, NULL, SEND_NOW);
+        send_put(shard, request, replica, copy.record.object_bytes, SEND_NOW);
     } else {
         replica->state = PARTICIPANT_FAILED;
     }
@@ -392,7 +369,10 @@ struct payload {
 static struct object *lone_sibling(struct shard *shard, const struct request *request, const struct draft *draft,
                                    const struct effect *effect) {
     const struct stamp *stamp = &request->write.version.stamp;
-    const struct value *value = object_find(&draft->object, stamp->dot);
+    const bool adds_sibling = effect != NULL && effect->kind == EFFECT_VALUE &&
+                              !request_has(request, OPERATION_PLAIN) && draft->object.collection == NULL &&
+                              !request_writes_hint(shard, request);
+    const struct value *value = adds_sibling ? object_find(&draft->object, stamp->dot) : NULL;
     if (value == NULL || object_value_bytes(&draft->object) - value->bytes.size < shard->options.outline_bytes) {
         return NULL;
     }
@@ -438,13 +418,8 @@ static void note_renewal(const struct shard *shard, struct request *request, con
 
 static struct payload choose_payload(struct shard *shard, struct request *request, const struct copy *copy,
                                      struct draft *draft, const struct effect *effect) {
-    struct payload payload = {.kind = PAYLOAD_WHOLE};
-    struct object *sent = NULL;
-    bool adds_sibling = effect != NULL && effect->kind == EFFECT_VALUE && !request_has(request, OPERATION_PLAIN);
-    if (adds_sibling && draft->object.collection == NULL && !request_writes_hint(shard, request)) {
-        sent = lone_sibling(shard, request, draft, effect);
-        payload = (struct payload){.kind = sent != NULL ? PAYLOAD_SIBLING : PAYLOAD_WHOLE, .object = sent};
-    }
+    struct object *sent = lone_sibling(shard, request, draft, effect);
+    const struct payload payload = {.kind = sent != NULL ? PAYLOAD_SIBLING : PAYLOAD_WHOLE, .object = sent};
     if (request_has(request, OPERATION_GIVES_WAY)) {
         raise_above(&copy->object, &draft->object, sent);
     }
@@ -461,9 +436,9 @@ static void send_payload(struct shard *shard, struct request *request, const str
     const struct view sent = payload->kind == PAYLOAD_PIECES    ? blob_view(&request->write.whole)
                              : payload->kind == PAYLOAD_SIBLING ? encode(shard, payload->object)
                                                                 : stored;
-    commit_send_to_replicas(shard, request, sent, NULL);
+    send_to_replicas(shard, request, sent);
     send_hints(shard, request, sent);
-    send_to_regions(shard, request, sent, shard_now(shard));
+    send_to_regions(shard, request, sent);
 }
 
 /* ---- storing ---- */
@@ -481,9 +456,7 @@ static bool address_own_hint(struct shard *shard, struct request *request, struc
 /* This node's store has failed or is too far behind. The write is not sent either, because this node would forget its
  * dot and assign it again. NOREPLICAS makes a forwarding node try another replica. */
 static void fail_unstored(struct shard *shard, struct request *request) {
-    if (request->write.round > 0) {
-        request_fail(shard, request);
-    } else if (request->origin.source.lane != NULL) {
+    if (request->origin.source.lane != NULL) {
         request_finish_with(shard, request, OUTCOME_NOREPLICAS, "");
     } else if (shard->has_failed_store) {
         request_refuse_because(shard, request, REASON_STORE_FAILED, VIEW(STORE_FAILED_DETAIL));
@@ -499,7 +472,7 @@ static void await_own_write(struct shard *shard, struct request *request, enum s
     self->asked = shard_now(shard);
 }
 
-/* Writes the object to this node's store and begins a round. Returns false if the request has ended instead. */
+/* Writes the object to this node's store and waits for its disk. Returns false if the request has ended instead. */
 static bool store(struct shard *shard, struct request *request, struct copy *copy, const struct object *object) {
     struct view key = request->operation.key;
     participants_begin_write(shard, request);
@@ -508,23 +481,24 @@ static bool store(struct shard *shard, struct request *request, struct copy *cop
                        VIEW("BUSY this fallback node cannot store any more hints; nothing was written"));
         return false;
     }
-    copy->writer = request->operation.kind != OPERATION_MERGE ? request_sole_client(request) : copy->writer;
-    enum storage_status status =
-        replica_write(shard, request->partition, key, copy, object, request->id, request->write.round + 1);
+    copy->writer = copy->writer != 0 ? copy->writer : request_sole_client(request);
+    enum storage_status status = replica_write(shard, request->partition, key, copy, object, request->id);
     if (status == STORAGE_ERROR) {
         fail_unstored(shard, request);
         return false;
     }
     versioning_forget_retired(shard, key, copy->record.local.actor);
-    request->write.round++;
+    request->write.is_sent = true;
+    request->agreement.phase = AGREEMENT_NONE; /* a sloppy write is answered whoever leads */
     await_own_write(shard, request, status);
-    quorum_count_report(&request->quorum, quorum_self(&request->quorum), request_replica_is_in_sync(shard, request));
     return true;
 }
 
 /* A header alone cannot stand in for the delta here, because no store would have the elements. */
-static void propose(struct shard *shard, struct request *request, const struct copy *copy, const struct draft *draft) {
-    struct object delta = draft->object;
+static void propose(struct shard *shard, struct request *request, const struct copy *copy, const struct draft *draft,
+                    const struct effect *effect) {
+    const struct object *sibling = lone_sibling(shard, request, draft, effect);
+    struct object delta = sibling != NULL ? *sibling : draft->object;
     if (delta.collection != NULL && !part_delta(&draft->object, draft->trees, &shard->scratch, &delta)) {
         request_finish_with(shard, request, OUTCOME_BUSY, "");
         return;
@@ -537,6 +511,13 @@ static void propose(struct shard *shard, struct request *request, const struct c
         collection_work_add(shard, request->partition, request->operation.key, WORK_RECLAIM);
     }
     request->write.version.after = copy->record.local;
+    request->write.base_fingerprint = copy->object.collection != NULL ? copy->object.collection->fingerprint : 0;
+    if (!request_is_linearizable(request)) {
+        note_renewal(shard, request, copy, draft);
+    }
+    if (request_has(request, OPERATION_GIVES_WAY) && !request_is_linearizable(request)) {
+        raise_above(&copy->object, &delta, NULL);
+    }
     request_rely_on(shard, request, &draft->object);
     /* A restore keeps old timestamps, but the key must count as written now (consensus/expiry_time.h). */
     delta.context.greatest = hybrid_time_max(delta.context.greatest, request->write.version.stamp.time);
@@ -544,44 +525,23 @@ static void propose(struct shard *shard, struct request *request, const struct c
     shard->coordinator->handlers.propose(shard, request, encode(shard, &delta), latest);
 }
 
-/* `attempt` is NULL for an optimistic write without one. */
-static void propose_to_others(struct shard *shard, struct request *request, const struct attempt *attempt) {
-    if (attempt != NULL) {
-        shard->coordinator->handlers.send_to_witness(shard, request, attempt);
-    } else {
-        optimistic_propose(shard, request);
-    }
-}
-
 void commit_draft(struct shard *shard, struct request *request, struct copy *copy, struct draft *draft,
                   const struct effect *effect, const struct write_log *log) {
     ENSURE(draft->is_changed && request->wait == WAIT_NONE);
     versioning_commit(shard, request, copy, draft, effect);
     lifetimes_finish_draft(shard, request, copy, draft, effect);
-    if (request_is_linearizable(request)) {
-        propose(shard, request, copy, draft);
-        return;
-    }
     const struct element_write *elements = copy_elements(shard, effect);
-    const struct attempt *attempt = proposal_attempt_of(request);
-    if (attempt != NULL && !shard->coordinator->handlers.admit_proposal(shard, request, attempt)) {
+    if (request_needs_leader(request) && !operation_is_sloppy(&request->operation)) {
+        const uint64_t id = request->id;
+        propose(shard, request, copy, draft, effect);
+        if (shard_traces_keys(shard) && request_find(shard, id) != NULL && !request_is_linearizable(request)) {
+            trace_entry(shard, request, draft, elements, log);
+        }
         return;
     }
     const struct payload payload = choose_payload(shard, request, copy, draft, effect);
     if (request->operation.kind == OPERATION_EXPIRE) {
         request_trace(shard, request, (struct trace_record){.kind = TRACE_EXPIRY_SET, .object = &draft->object});
-    }
-    if (attempt != NULL || request->write.mode == WRITE_OPTIMISTIC) {
-        if (payload.kind != PAYLOAD_PIECES) {
-            request_keep(shard, &request->write.whole,
-                         encode(shard, payload.kind == PAYLOAD_SIBLING ? payload.object : &draft->object));
-        }
-        proposal_enter(shard, request, copy);
-        if (shard_traces_keys(shard)) {
-            trace_proposal(shard, request, draft, elements, log);
-        }
-        propose_to_others(shard, request, attempt);
-        return;
     }
     if (!store(shard, request, copy, &draft->object)) {
         return;
@@ -602,46 +562,9 @@ bool commit_merged(struct shard *shard, struct request *request, struct copy *co
     return true;
 }
 
-/* This node is included. */
-static uint32_t count_asked(const struct quorum *quorum) {
-    uint32_t count = 0;
-    for (const struct participant *at = quorum->participants; quorum_is_replica(quorum, at); at++) {
-        count += at->state == PARTICIPANT_ASKED || at->state == PARTICIPANT_ANSWERED ? 1 : 0;
-    }
-    return count;
-}
-
-void commit_after_proposal(struct shard *shard, struct request *request, enum storage_status status) {
-    struct quorum *quorum = &request->quorum;
-    timers_cancel(&shard->timers, &request->hedge.timer);
-    await_own_write(shard, request, status);
-    quorum_count_report(quorum, quorum_self(quorum), request_replica_is_in_sync(shard, request));
-    send_to_regions(shard, request, blob_view(&request->write.whole), request->begun);
-    const enum urgency urgency = count_asked(quorum) > count_urgent(shard, request) ? SEND_LATER : SEND_NOW;
-    for (uint32_t i = 0; i < quorum->replica_count; i++) {
-        struct participant *replica = &quorum->participants[i];
-        if (replica->state == PARTICIPANT_IDLE && replica->asked.ns == 0) { /* it was not sent the proposal */
-            send_put(shard, request, replica, blob_view(&request->write.whole), NULL, urgency);
-        } else if (replica->state == PARTICIPANT_IDLE) {
-            send_whole(shard, request, replica);
-        }
-    }
-    commit_replace_missing(shard, request);
-}
-
 /* ---- answers ---- */
 
-static void begin_second_round(struct shard *shard, struct request *request) {
-    shard->coordinator->second_rounds++;
-    request_trace(shard, request, (struct trace_record){.kind = TRACE_SECOND_ROUND, .dot = request->write.dot});
-    if (request->operation.kind == OPERATION_EXPIRE) {
-        read_begin(shard, request);
-    } else {
-        batch_begin(shard, request);
-    }
-}
-
-/* A replica whose disk hangs stays reachable, so a round with a fallback gives it only half of the time that is left.
+/* A replica whose disk hangs stays reachable, so a write with a fallback gives it only half of the time that is left.
  */
 static void limit_wait_for_replicas(struct shard *shard, struct request *request) {
     const struct quorum *quorum = &request->quorum;
@@ -653,18 +576,11 @@ static void limit_wait_for_replicas(struct shard *shard, struct request *request
 }
 
 void commit_advance(struct shard *shard, struct request *request) {
-    if (request->wait != WAIT_NONE || request->write.witnessing != NULL) {
+    if (request->wait != WAIT_NONE) {
         return; /* the request looks at all answers when it continues */
     }
-    if (request->state == REQUEST_PROPOSED) {
-        optimistic_advance(shard, request);
-        return;
-    }
-    switch (quorum_judge_write(&request->quorum, second_round_check(request))) {
+    switch (quorum_judge_write(&request->quorum)) {
     case QUORUM_PENDING:
-        if (request->write.early_reply == EARLY_REPLY_OFFERED) {
-            early_reply_allow(shard, request);
-        }
         limit_wait_for_replicas(shard, request);
         break;
     case QUORUM_SUCCEEDED:
@@ -678,13 +594,6 @@ void commit_advance(struct shard *shard, struct request *request) {
     case QUORUM_IN_DOUBT:
         request_fail(shard, request);
         break;
-    case QUORUM_RETRY:
-        if (request->write.early_reply != EARLY_REPLY_ALLOWED) {
-            begin_second_round(shard, request);
-        } else if (!source_is_heard(&request->origin.source)) {
-            request_fail(shard, request);
-        }
-        break;
     }
 }
 
@@ -693,42 +602,21 @@ void commit_replace_missing(struct shard *shard, struct request *request) {
     commit_advance(shard, request);
 }
 
-static void take_acknowledgement(struct shard *shard, struct request *request, struct participant *participant,
-                                 const struct message_put_answer *answer) {
-    participant_mark_answered(shard, participant);
-    if (request->state == REQUEST_PROPOSED) {
-        quorum_count_copy(&request->quorum, participant, answer->informed);
-    }
-    quorum_count_report(&request->quorum, participant, answer->informed);
-    if (answer->kept.size > 0) {
-        second_round_take_report(shard, request, answer->kept);
-    }
-}
-
 void commit_on_answer(struct shard *shard, struct peer *peer, const struct message_put_answer *answer) {
     struct request *request = request_find_by_wire_id(shard, answer->request);
     struct participant *participant = request == NULL ? NULL : quorum_find(&request->quorum, peer->member);
-    if (participant == NULL || !request_awaits_acknowledgements(request) || participant->state != PARTICIPANT_ASKED) {
+    if (participant == NULL || request->state != REQUEST_COMMITTING || participant->state != PARTICIPANT_ASKED) {
         return;
     }
-    if (answer->status == ANSWER_SAME) {
-        if (request->state == REQUEST_PROPOSED) {
-            quorum_count_copy(&request->quorum, participant, answer->informed);
-            commit_advance(shard, request);
-        }
-        return;
-    }
-    if (answer->status == ANSWER_STORED || answer->status == ANSWER_COUNTED) {
-        early_reply_take_answer(shard, request, peer, answer);
+    if (answer->status == ANSWER_STORED) {
         progress_peer_moved(shard, peer);
-        take_acknowledgement(shard, request, participant, answer);
+        participant_mark_answered(shard, participant);
         commit_advance(shard, request);
         return;
     }
-    /* ANSWER_OTHER: the replica's object is not the one that the delta applies to. */
-    participant->has_rejected = answer->status == ANSWER_OTHER || answer->status == ANSWER_REFUSED;
+    /* ANSWER_OTHER: the replica got only a header, and has now fetched what it lacks. */
     participant->state = answer->status == ANSWER_OTHER ? PARTICIPANT_IDLE : PARTICIPANT_FAILED;
-    if (answer->status == ANSWER_OTHER && request->state == REQUEST_COMMITTING) {
+    if (answer->status == ANSWER_OTHER) {
         send_whole(shard, request, participant);
     }
     commit_replace_missing(shard, request);

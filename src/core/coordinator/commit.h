@@ -1,5 +1,5 @@
-/* The commit phase: stores a draft at this node, sends it to the other replicas, and waits until W nodes have made it
- * durable. Every write goes through commit_draft(), whether it comes from a client, a script or a transaction.
+/* The commit phase. A leader appends a draft to its log (agreement.h). A sloppy write, or a delta that needs more
+ * copies, is stored at this node and sent to the other replicas, and waits until W nodes have made it durable.
  *
  * For each replica that is unreachable or refuses, the next reachable node of the preference list stores a hint
  * (Dynamo, section 4.6). Replicas that the request need not wait for get the write a moment later, together with other
@@ -55,21 +55,8 @@ void commit_on_answer(struct shard *shard, struct peer *peer, const struct messa
 /* This node's own write is durable, or has failed. */
 void commit_on_stored(struct shard *shard, struct request *request, bool is_durable);
 
-/* ---- for proposals.c and optimistic.c ---- */
-
-struct proposal;
-/* Sends the delta with the proposal to a witness. Returns false if nothing was sent. */
-bool commit_send_proposal(struct shard *shard, struct request *request, struct participant *replica,
-                          const struct proposal *proposal, const struct digest *base);
-
-/* `base` is the digest that a delta applies to, or NULL for an object that any replica can merge. */
-void commit_send_to_replicas(struct shard *shard, struct request *request, struct view object,
-                             const struct digest *base);
-/* Like commit_send_to_replicas(), but only to the replicas whose answers the write waits for. */
-void commit_send_to_fastest(struct shard *shard, struct request *request, struct view object,
-                            const struct digest *base);
-/* The proposal is now in this node's store, which returned `status`. Sends the whole object to the replicas that
- * rejected it. */
-void commit_after_proposal(struct shard *shard, struct request *request, enum storage_status status);
+/* Sends the delta of the request's committed entry to a fallback node for each unreachable replica, and does not wait.
+ */
+void commit_send_hints(struct shard *shard, struct request *request, struct view delta);
 
 #endif

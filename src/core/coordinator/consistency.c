@@ -1,6 +1,9 @@
 #include "coordinator/consistency.h"
 
+#include "consensus/acceptor.h"
 #include "consensus/leader.h"
+#include "consensus/terms.h"
+#include "coordinator/quorum.h"
 #include "shared/leader_region.h"
 #include "shared/shard_state.h"
 
@@ -14,13 +17,50 @@ bool consistency_persist_needs_ttl(const struct shard *shard, const struct opera
            keyspace_is_linearizable(keyspace_of_key(shard->options.keyspaces, operation->key));
 }
 
+/* With N=1, R=1 must find every acknowledged write. After a crash, the log has the latest ones until a term merges
+ * them. */
+static bool must_recover_log(const struct shard *shard, struct view key) {
+    if (ring_replica_count(shard->ring) > 1) {
+        return false;
+    }
+    const struct partition partition = ring_partition_of_key(shard->ring, key);
+    const struct acceptor *acceptor = acceptor_of(shard, partition);
+    return ring_is_owner(shard->ring, partition, shard->self) && !leader_serves(shard, partition) &&
+           (acceptor == NULL || !list_empty(&acceptor->log.entries));
+}
+
+static uint32_t eventual_path(const struct shard *shard, const struct operation *operation,
+                              const struct keyspace *keyspace) {
+    if ((operation->flags & OPERATION_WITHOUT_MAJORITY) != 0) {
+        return OPERATION_SLOPPY;
+    }
+    if (operation_is_read(operation)) {
+        const bool follows_writes =
+            (operation->flags & OPERATION_AT_FIRST) != 0 || operation_is(operation, TRAIT_SLEEPS);
+        return follows_writes || operation_read_quorum(operation, keyspace) > 1 ||
+                       must_recover_log(shard, operation->key)
+                   ? OPERATION_NEEDS_LEADER
+                   : 0;
+    }
+    const bool needs_one_node = operation_write_quorum(operation, keyspace) == 1 && ring_replica_count(shard->ring) > 1;
+    const bool skips_log = operation->kind == OPERATION_MERGE || (needs_one_node && operation->kind != OPERATION_LOCK);
+    return OPERATION_NEEDS_LEADER | (skips_log ? OPERATION_SLOPPY : 0);
+}
+
 struct operation consistency_classify(const struct shard *shard, const struct operation *operation) {
     struct operation classified = *operation;
-    classified.flags &= ~(uint32_t)OPERATION_LINEARIZABLE;
-    if (operation->kind == OPERATION_ASK_LEADER ||
-        (is_on_key(operation) && !operation_reads_one_replica(operation) &&
-         keyspace_is_linearizable(keyspace_of_key(shard->options.keyspaces, operation->key)))) {
-        classified.flags |= OPERATION_LINEARIZABLE;
+    classified.flags &= ~(uint32_t)OPERATION_PATH_FLAGS;
+    if (operation->kind == OPERATION_ASK_LEADER) {
+        classified.flags |= OPERATION_NEEDS_LEADER | OPERATION_LINEARIZABLE;
+    }
+    if (!is_on_key(operation) && operation->kind != OPERATION_MERGE) {
+        return classified;
+    }
+    const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, operation->key);
+    if (!keyspace_is_linearizable(keyspace)) {
+        classified.flags |= eventual_path(shard, operation, keyspace);
+    } else if (operation->kind != OPERATION_MERGE && !operation_reads_one_replica(operation)) {
+        classified.flags |= OPERATION_NEEDS_LEADER | OPERATION_LINEARIZABLE;
         classified.flags &= ~(uint32_t)OPERATION_MAY_SKIP_READ;
         classified.ttl_conditions |= consistency_persist_needs_ttl(shard, operation) ? TTL_IF_SOME : 0;
     }

@@ -1,13 +1,12 @@
 #include "coordinator/coordinator.h"
 
+#include "consensus/availability.h"
 #include "consensus/leadership_report.h"
 #include "consensus/logs.h"
 #include "consensus/open_logs.h"
-#include "coordinator/admission.h"
 #include "coordinator/agreement.h"
 #include "coordinator/batch.h"
 #include "coordinator/commit.h"
-#include "coordinator/commit_waits.h"
 #include "coordinator/consistency.h"
 #include "coordinator/repeats.h"
 #include "coordinator/key_lock.h"
@@ -20,13 +19,10 @@
 #include "coordinator/moving_queues.h"
 #include "coordinator/node_reads.h"
 #include "coordinator/write_turns.h"
-#include "coordinator/optimistic.h"
-#include "coordinator/proposals.h"
 #include "coordinator/read.h"
 #include "coordinator/rerouting.h"
-#include "handover/router_choice.h"
+#include "coordinator/router_choice.h"
 #include "coordinator/versioning.h"
-#include "coordinator/write_leases.h"
 #include "links/lane.h"
 #include "links/progress.h"
 #include "links/speed.h"
@@ -41,7 +37,7 @@ static parked_handler on_loaded;
 static woken_clients_handler on_woken_served;
 
 void coordinator_init(struct shard *shard) {
-    static const struct leader_host host = {agreement_merge, agreement_begin_term, agreement_end_term};
+    static const struct leader_host host = {agreement_merge, agreement_ship, agreement_begin_term, agreement_end_term};
     struct coordinator *coordinator = shard->coordinator;
     map_init(&coordinator->requests, 1024);
     map_init(&coordinator->key_locks, 64);
@@ -56,16 +52,9 @@ void coordinator_init(struct shard *shard) {
     list_init(&coordinator->throttled);
     list_init(&coordinator->unversioned);
     list_init(&coordinator->behind_puts);
-    list_init(&coordinator->behind_orphans);
     coordinator->next_step.ring = on_next_step;
-    coordinator->handlers = (struct request_handlers){on_deadline,
-                                                      on_hedge,
-                                                      on_loaded,
-                                                      agreement_propose,
-                                                      agreement_awaits_expiries,
-                                                      proposal_admit,
-                                                      proposal_send_to_witness,
-                                                      proposal_confirm};
+    coordinator->handlers =
+        (struct request_handlers){on_deadline, on_hedge, on_loaded, agreement_propose, agreement_awaits_expiries};
     coordinator->hedge_credit = HEDGE_CREDIT_MAX;
     woken_clients_init(shard->woken_clients, on_woken_served);
     logs_init(shard, &host);
@@ -88,11 +77,18 @@ void coordinator_release(struct shard *shard) {
     woken_clients_release(shard->woken_clients);
 }
 
+bool coordinator_key_is_held(const struct shard *shard, struct view key) {
+    return key_lock_is_of_transaction(shard, key);
+}
+
 /* ---- operations ---- */
 
 /* Returns true if the operation has been answered, or waits for an election. */
 static bool awaits_leader(struct shard *shard, const struct operation *operation, const struct origin *origin,
                           struct partition partition) {
+    if (router_leaves_write_to_others(shard, operation, partition)) {
+        leader_step_aside(shard, partition); /* its next tick would, but this write would have failed by then */
+    }
     if (!load_fits_disk(shard, operation) && leader_may_serve(shard, partition) &&
         !repeats_may_be_answered(shard, partition, &operation->attempt)) {
         origin_answer_because(shard, origin, OUTCOME_REFUSED, REASON_DISK_FULL, DISK_FULL_DETAIL);
@@ -104,30 +100,23 @@ static bool awaits_leader(struct shard *shard, const struct operation *operation
     if (leader_may_serve(shard, partition)) {
         agreement_await_term(shard, request_new(shard, operation, origin, partition));
     } else {
-        origin_answer_because(shard, origin, OUTCOME_NOREPLICAS, REASON_NOT_LEADER, "");
+        origin_answer_because(shard, origin, OUTCOME_NOREPLICAS, availability_reason(shard, partition), "");
     }
     return true;
 }
 
 void coordinator_begin(struct shard *shard, const struct operation *operation, const struct origin *origin,
                        struct partition partition) {
-    struct operation classified;
     if (operation_transaction(operation).on_keys || operation->kind == OPERATION_ASK_LEADER ||
         operation->kind == OPERATION_CALL) {
         shard->up.serve(shard, operation, origin);
         return;
     }
-    if (shard->has_leaders || operation_is_linearizable(operation)) {
-        classified = consistency_classify(shard, operation);
-        operation = &classified;
-        const struct result refusal = consistency_refusal(shard, operation);
-        if (refusal.outcome != OUTCOME_DONE) {
-            origin_answer(shard, origin, &refusal);
-            return;
-        }
-    }
-    if (operation->kind == OPERATION_MERGE) {
-        merge_write_begin(shard, request_new(shard, operation, origin, partition));
+    const struct operation classified = consistency_classify(shard, operation);
+    const struct result refusal = consistency_refusal(shard, &classified);
+    operation = &classified;
+    if (refusal.outcome != OUTCOME_DONE) {
+        origin_answer(shard, origin, &refusal);
         return;
     }
     if (operation->kind == OPERATION_WAIT_FOR_ITEM && operation->value.size == 0) {
@@ -135,15 +124,11 @@ void coordinator_begin(struct shard *shard, const struct operation *operation, c
         origin_answer_outcome(shard, origin, OUTCOME_DONE, "");
         return;
     }
-    if (operation_is_linearizable(operation) && awaits_leader(shard, operation, origin, partition)) {
+    if (operation_needs_leader(operation) && awaits_leader(shard, operation, origin, partition)) {
         return;
     }
-    if (admission_awaits_orphan(shard, operation, partition)) {
-        admission_queue_behind_orphan(shard, request_new(shard, operation, origin, partition));
-        return;
-    }
-    if (!admission_is_immediate(shard, operation, partition) &&
-        admission_holds_back(shard, operation, origin, partition)) {
+    if (operation->kind == OPERATION_MERGE) {
+        merge_write_begin(shard, request_new(shard, operation, origin, partition));
         return;
     }
     struct key_lock *lock = key_lock_blocking(shard, operation);
@@ -151,11 +136,7 @@ void coordinator_begin(struct shard *shard, const struct operation *operation, c
         origin_answer_outcome(shard, origin, OUTCOME_UNCHANGED, "");
         return;
     }
-    struct request *request = request_new(shard, operation, origin, partition);
-    if (lock != NULL) {
-        write_leases_on_queued(shard, request);
-    }
-    request_queue_or_enter(shard, request, lock);
+    request_queue_or_enter(shard, request_new(shard, operation, origin, partition), lock);
 }
 
 /* Storing its result queues the next step, so one that waits behind the key's lock is enough. */
@@ -169,14 +150,16 @@ void coordinator_write_upkeep(struct shard *shard, struct partition partition, s
         }
     }
     const uint8_t read_quorum = reclaims_until.ms != 0 ? (uint8_t)ring_replica_count(shard->ring) : 0;
+    /* Only this replica's own header knows which writes it owes. They change no value, so they need no leader. */
     const struct operation operation = {.kind = OPERATION_UPKEEP,
+                                        .flags = OPERATION_WITHOUT_MAJORITY,
                                         .read_quorum = read_quorum,
                                         .primary_read_quorum = read_quorum,
                                         .upkeep.reclaims_until_ms = reclaims_until.ms,
                                         .key = key,
                                         .deadline_ms = shard->options.deadline_ms};
     const struct origin nobody = {.kind = ORIGIN_NOBODY};
-    if (shard->has_leaders && keyspace_is_linearizable(keyspace_of_key(shard->options.keyspaces, key))) {
+    if (keyspace_is_linearizable(keyspace_of_key(shard->options.keyspaces, key))) {
         if (reclaims_until.ms != 0) { /* it needs no other upkeep (orset_drop_owed_writes()) */
             shard->up.route(shard, &operation, &nobody);
         }
@@ -210,6 +193,9 @@ void coordinator_inspect(struct shard *shard, const struct operation *operation,
 void coordinator_begin_inspection(struct shard *shard, const struct operation *operation, const struct origin *origin) {
     if (operation->inspect.wants_leadership) {
         leadership_report(shard, ring_partition_of_key(shard->ring, operation->key), origin);
+    } else if (operation->inspect.asks_majority) {
+        const enum reason reason = availability_reason(shard, ring_partition_of_key(shard->ring, operation->key));
+        origin_answer_outcome(shard, origin, reason != REASON_NOT_LEADER ? OUTCOME_DONE : OUTCOME_UNCHANGED, "");
     } else if (operation->inspect.cell_bytes > 0) {
         node_reads_answer(shard, operation, origin);
     } else {
@@ -227,33 +213,8 @@ void coordinator_on_put_answer(struct shard *shard, const struct source *source,
     }
 }
 
-void coordinator_on_read(struct shard *shard, const struct source *source, struct view body) {
-    commit_waits_on_read(shard, source, body);
-}
-
-bool coordinator_holds_key(const struct shard *shard, struct view key) {
-    return commit_waits_key_is_held(shard, key);
-}
-
 void coordinator_on_read_answer(struct shard *shard, const struct source *source, struct view body) {
     read_on_answer(shard, source, body);
-}
-
-void coordinator_on_lease_renewed(struct shard *shard, const struct source *source, struct view body) {
-    write_leases_on_renewed(shard, source, body);
-}
-
-void coordinator_admit(struct shard *shard, struct claim *claim) {
-    admission_continue(shard, claim);
-}
-
-void coordinator_survey(struct shard *shard) {
-    admission_survey(shard);
-}
-
-bool coordinator_is_proposing(const struct shard *shard, struct view key) {
-    const struct request *holder = key_lock_holder(shard, key);
-    return holder != NULL && holder->state == REQUEST_PROPOSED;
 }
 
 /* The disk has read the key, or a version can be assigned now. */
@@ -265,8 +226,6 @@ static void request_continue(struct shard *shard, struct request *request) {
         read_continue(shard, request);
     } else if (request->state == REQUEST_LOCKING) {
         read_begin(shard, request);
-    } else if (request->state == REQUEST_PROPOSED) {
-        proposal_confirm(shard, request);
     } else if (request->write.length == WRITE_LONG_IN_TASK) {
         batch_continue_long(shard, request);
     } else if (wait == WAIT_DISK_FOR_HINTS) {
@@ -289,9 +248,9 @@ static void on_loaded(struct shard *shard, const struct parked *parked) {
     }
 }
 
-void coordinator_on_stored(struct shard *shard, uint64_t id, uint32_t round, bool is_durable) {
+void coordinator_on_stored(struct shard *shard, uint64_t id, bool is_durable) {
     struct request *request = request_find(shard, id);
-    if (request != NULL && request->state == REQUEST_COMMITTING && request->write.round == round) {
+    if (request != NULL && request->state == REQUEST_COMMITTING) {
         commit_on_stored(shard, request, is_durable);
     }
 }
@@ -341,7 +300,7 @@ void coordinator_peer_lost(struct shard *shard, struct member_index member) {
         participant->state = participant->is_late ? PARTICIPANT_ASKED : PARTICIPANT_FAILED;
         if (request->state == REQUEST_READING) {
             read_replace_missing(shard, request);
-        } else if (request_awaits_acknowledgements(request)) {
+        } else if (request->state == REQUEST_COMMITTING) {
             commit_replace_missing(shard, request);
         }
     }
@@ -411,7 +370,6 @@ static bool may_outlive_deadline(struct shard *shard, const struct request *requ
         return true;
     case REQUEST_READING: /* a lock's deadline is that of its transaction, which could not use it any more */
         return request->operation.kind != OPERATION_LOCK && phase_makes_progress(shard, request, since_ms);
-    case REQUEST_PROPOSED:
     case REQUEST_COMMITTING:
         return phase_makes_progress(shard, request, since_ms);
     case REQUEST_APPLYING: /* a command on many elements may need thousands of tree nodes from the disk */
@@ -424,13 +382,12 @@ static bool may_outlive_deadline(struct shard *shard, const struct request *requ
     case REQUEST_AGREEING:
     case REQUEST_LOCKING:
     case REQUEST_LOCKED:
-    case REQUEST_BARRIER:
         break;
     }
     return false;
 }
 
-/* Such a request keeps its key busy, and the next coordinator waits for that (handover/claims.h). */
+/* Such a request keeps its key busy, which another replica could serve. */
 static bool awaits_bad_disk(const struct shard *shard, const struct request *request) {
     return request->state == REQUEST_READING && request->wait == WAIT_DISK &&
            peer_yields(shard, shard->self, request->partition);
@@ -445,15 +402,14 @@ static void on_deadline(struct shard *shard, struct alarm *alarm) {
         agreement_on_deadline(shard, request);
     } else if (request->state == REQUEST_COMPUTING) {
         long_read_on_deadline(shard, request);
-    } else if (origin_has(&request->origin, REQUESTER_COMMITS_LOCKS) && request->write.round == 0) {
+    } else if (origin_has(&request->origin, REQUESTER_COMMITS_LOCKS) && !request->write.is_sent) {
         request->origin.requester->resume(shard, request->origin.token, true);
-    } else if (request->state == REQUEST_LOCKED || origin_has(&request->origin, REQUESTER_IS_BARRIER)) {
+    } else if (request->state == REQUEST_LOCKED) {
         request_leave(shard, request);
     } else if (request->state == REQUEST_READING && read_can_settle(request) && !awaits_bad_disk(shard, request)) {
         read_on_deadline(shard, request, may_outlive_deadline(shard, request));
     } else if (may_outlive_deadline(shard, request) && !awaits_bad_disk(shard, request)) {
-        /* It may still need a version, for its first round or a second one. */
-        if ((request->write.round > 0 || request->state == REQUEST_APPLYING) && request_is_local(request)) {
+        if (request->state == REQUEST_APPLYING && request_is_local(request)) { /* it still needs a version */
             uint64_t max_ms = 2 * DEADLINES_MOST * (uint64_t)request->operation.deadline_ms;
             request->version_until = instant_after_ms(request->begun, max_ms);
         }
@@ -464,30 +420,15 @@ static void on_deadline(struct shard *shard, struct alarm *alarm) {
         } else if (request->state == REQUEST_READING && request->wait == WAIT_NONE) {
             read_on_hedge(shard, request); /* a replica may have become reachable since the last hedge */
         }
-    } else if (key_lock_holder_is_idle(request) || request->state == REQUEST_DEFERRED ||
-               (request->state == REQUEST_QUEUED && write_lease_is_held(shard, request))) {
+    } else if (key_lock_holder_is_idle(request) || request->state == REQUEST_DEFERRED) {
         request_finish_with(shard, request, OUTCOME_BUSY, "");
     } else {
         request_fail(shard, request);
     }
 }
 
-static void retry_behind_orphans(struct shard *shard) {
-    struct list waiting;
-    list_init(&waiting);
-    list_append(&waiting, &shard->coordinator->behind_orphans);
-    LIST_DRAIN (struct request, request, waiting, &waiting) {
-        const struct operation operation = request_remaining_operation(shard, request);
-        coordinator_begin(shard, &operation, &request->origin, request->partition);
-        request_leave(shard, request);
-    }
-}
-
 void coordinator_tick(struct shard *shard) {
-    retry_behind_orphans(shard);
-    write_leases_tick(shard);
     moving_queues_tick(shard);
-    admission_revoke_locks(shard);
     long_locks_attend_queues(shard);
 }
 
@@ -495,8 +436,6 @@ static void on_hedge(struct shard *shard, struct alarm *alarm) {
     struct request *request = CONTAINER_OF(alarm, struct request, hedge);
     if (request->state == REQUEST_READING) {
         read_on_hedge(shard, request);
-    } else if (request->state == REQUEST_PROPOSED) {
-        optimistic_on_hedge(shard, request);
     } else if (request->state == REQUEST_COMMITTING) {
         request->quorum.is_overdue = true;
         commit_advance(shard, request);
@@ -535,17 +474,6 @@ uint64_t coordinator_oldest_version(const struct shard *shard) {
     return find_oldest(shard).ring_version;
 }
 
-struct instant coordinator_oldest_proposal(struct shard *shard) {
-    const struct list *active = &shard->coordinator->active;
-    struct instant oldest = open_logs_oldest_unshipped(shard);
-    LIST_FOR_EACH (const struct request, request, active, active) {
-        if (request->state == REQUEST_PROPOSED && (oldest.ns == 0 || request->begun.ns < oldest.ns)) {
-            oldest = request->begun;
-        }
-    }
-    return oldest;
-}
-
 uint64_t coordinator_oldest_label(const struct shard *shard) {
     return find_oldest(shard).epoch;
 }
@@ -570,7 +498,6 @@ void coordinator_figures(const struct shard *shard, const struct figure_list *li
     figure_count(list, VIEW("gramme_batched_reads"), coordinator->read_batches.answered);
     figure_count(list, VIEW("gramme_coordinated_writes"), coordinator->puts);
     figure_count(list, VIEW("gramme_shared_quorums"), coordinator->followers);
-    figure_count(list, VIEW("gramme_second_rounds"), coordinator->second_rounds);
     figure_count(list, VIEW("gramme_read_repairs"), coordinator->repairs);
     figure_count(list, VIEW("gramme_hedged_reads"), coordinator->hedges);
     figure_count(list, VIEW("gramme_read_outlines"), coordinator->outlines);

@@ -6,11 +6,9 @@
  *     apply.h          what an operation does to an object
  *     batch.h          applies the requests for one key to one draft
  *     versioning.h     assigns dots and timestamps
- *     commit.h         stores the draft on W nodes
+ *     agreement.h      puts the draft into the log
+ *     commit.h         stores a sloppy draft on W nodes
  *     quorum.h         counts the answers
- *     second_round.h   how SET replaces values that its coordinator had not seen
- *     proposals.h      why a forwarded write is stored only after another node has it
- *     optimistic.h     how HSET avoids the read
  *     key_lock.h       the order of requests for one key
  *     locks.h          keys that are locked for a transaction */
 #ifndef GRAMME_CORE_COORDINATOR_COORDINATOR_H
@@ -41,19 +39,9 @@ void coordinator_inspect(struct shard *shard, const struct operation *operation,
 
 void coordinator_on_put_answer(struct shard *shard, const struct source *source,
                                const struct message_put_answer *answer);
-/* Another replica's READ, which may have to wait for a commit. */
-void coordinator_on_read(struct shard *shard, const struct source *source, struct view body);
-/* Whether the key has an unfinished write or a leased item here, which the answer to a read must report. */
-bool coordinator_holds_key(const struct shard *shard, struct view key);
 void coordinator_on_read_answer(struct shard *shard, const struct source *source, struct view body);
-void coordinator_on_lease_renewed(struct shard *shard, const struct source *source, struct view body);
-/* These three serve `struct shard_calls`. */
-struct claim;
-void coordinator_admit(struct shard *shard, struct claim *claim);
-void coordinator_survey(struct shard *shard);
-bool coordinator_is_proposing(const struct shard *shard, struct view key);
-/* This node's own write in that round is as durable as the keyspace asks, or has failed. */
-void coordinator_on_stored(struct shard *shard, uint64_t id, uint32_t round, bool is_durable);
+/* This node's own write is as durable as the keyspace asks, or has failed. */
+void coordinator_on_stored(struct shard *shard, uint64_t id, bool is_durable);
 void coordinator_tick(struct shard *shard);
 /* A connection to the member has ended or fallen silent. */
 void coordinator_peer_lost(struct shard *shard, struct member_index member);
@@ -66,10 +54,10 @@ void coordinator_retry_versions(struct shard *shard);
 uint64_t coordinator_oldest_version(const struct shard *shard);
 /* The oldest garbage-collection epoch in which a request began, or UINT64_MAX if there is no request. */
 uint64_t coordinator_oldest_label(const struct shard *shard);
-/* When the oldest proposal or log entry began that this shard has not stored yet; 0 if there is none. */
-struct instant coordinator_oldest_proposal(struct shard *shard);
 /* Whether requests wait for a later step, or the oldest write is slow because disks or peers are behind. */
 bool coordinator_is_behind(const struct shard *shard);
 void coordinator_figures(const struct shard *shard, const struct figure_list *list);
+/* Whether a transaction has locked the key here. */
+bool coordinator_key_is_held(const struct shard *shard, struct view key);
 
 #endif

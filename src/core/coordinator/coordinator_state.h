@@ -30,7 +30,6 @@ struct read_batches {
     uint64_t answered;
 };
 
-struct attempt;
 struct object;
 struct request;
 
@@ -42,30 +41,22 @@ struct request_handlers {
     /* agreement_propose() and agreement_awaits_expiries(), which begin other requests. */
     void (*propose)(struct shard *shard, struct request *request, struct view delta, struct hybrid_time latest);
     bool (*awaits_expiries)(struct shard *shard, struct request *request, const struct object *object);
-    /* See proposals.h. */
-    bool (*admit_proposal)(struct shard *shard, struct request *request, const struct attempt *attempt);
-    void (*send_to_witness)(struct shard *shard, struct request *request, const struct attempt *attempt);
-    void (*confirm_proposal)(struct shard *shard, struct request *request);
 };
 
 struct coordinator {
     struct request_handlers handlers;
     struct map requests; /* by id */
     struct pool request_pool;
-    /* The forwarded operation of this step if it has a copy attached, or else NULL (attached_copy.h). */
-    const struct message_operation *arriving;
-    const struct lane *arriving_by;
 
     /* Every request is in one of these two. Several searches go through the active ones, so locks are kept apart. */
     struct list active;
     struct list locked;
 
     /* Requests that are waiting, in order of arrival. */
-    struct list deferred;       /* for a later step */
-    struct list throttled;      /* for other large values to be written */
-    struct list unversioned;    /* for a timestamp */
-    struct list behind_puts;    /* for a SET of their key to end, before they lock it for a transaction */
-    struct list behind_orphans; /* for the transaction of a lost coordinator (failover/receipts.h) */
+    struct list deferred;    /* for a later step */
+    struct list throttled;   /* for other large values to be written */
+    struct list unversioned; /* for a timestamp */
+    struct list behind_puts; /* for a SET of their key to end, before they lock it for a transaction */
     struct alarm next_step;
     size_t confirming_bytes; /* of the results that wait for a round */
     uint64_t large_bytes;    /* of the large values that are being written */
@@ -79,11 +70,7 @@ struct coordinator {
     uint32_t hedge_credit;
     struct read_batches read_batches;
 
-    struct map delegations; /* by partition */
-    struct list delegated;  /* the same entries */
-    struct pool delegation_pool;
-
-    uint64_t reads, puts, followers, second_rounds, repairs, hedges, outlines, fetches;
+    uint64_t reads, puts, followers, repairs, hedges, outlines, fetches;
     uint64_t no_replicas, in_doubt, no_quorum, locks_granted;
 
     /* Counts the requests that write without their key's lock, by partition. Most searches for one end here. */

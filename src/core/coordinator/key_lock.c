@@ -25,7 +25,6 @@ void key_lock_acquire(struct shard *shard, struct request *request) {
         lock = pool_take(&shard->coordinator->key_lock_pool);
         lock->key = blob_copy(&shard->blobs, key);
         list_init(&lock->queue);
-        list_init(&lock->remote_reads);
         map_insert(&shard->coordinator->key_locks, &lock->node, hash64(key, 0));
     }
     ENSURE(lock->holder == 0);
@@ -33,11 +32,26 @@ void key_lock_acquire(struct shard *shard, struct request *request) {
     request->holds_key = true;
 }
 
+void key_lock_take_over(struct shard *shard, struct request *holder, struct request *request) {
+    struct key_lock *lock = key_lock_find(shard, holder->operation.key);
+    ENSURE(lock->holder == holder->id && view_equal(holder->operation.key, request->operation.key));
+    lock->holder = request->id;
+    holder->holds_key = false;
+    request->holds_key = true;
+}
+
 void key_lock_free(struct shard *shard, struct key_lock *lock) {
-    ENSURE(lock->holder == 0 && list_empty(&lock->queue) && list_empty(&lock->remote_reads));
+    ENSURE(lock->holder == 0 && list_empty(&lock->queue));
     map_remove(&shard->coordinator->key_locks, &lock->node);
     blob_give(&shard->blobs, &lock->key);
     pool_give(&shard->coordinator->key_lock_pool, lock);
+}
+
+/* A transaction's key is APPLYING while its staged tree is installed. */
+bool key_lock_is_of_transaction(const struct shard *shard, struct view key) {
+    const struct request *holder = key_lock_holder(shard, key);
+    return holder != NULL && holder->operation.kind == OPERATION_LOCK &&
+           (holder->state == REQUEST_LOCKED || holder->state == REQUEST_APPLYING);
 }
 
 bool key_lock_holder_is_idle(const struct request *request) {
@@ -45,12 +59,14 @@ bool key_lock_holder_is_idle(const struct request *request) {
                                   request->state == REQUEST_LOCKING);
 }
 
-/* A transaction on linearizable keys may have committed elsewhere already, so a read must not miss it. */
+/* A read waits for an entry, whose transaction may have committed already. A transaction on linearizable keys may also
+ * have unlocked the keys that it has only read, before its entry gets here. */
 bool key_lock_lets_reads_pass(const struct request *holder) {
     if (request_is_linearizable(holder)) {
         return false;
     }
-    return holder->state == REQUEST_LOCKED || holder->write.length != WRITE_SHORT;
+    return holder->state == REQUEST_LOCKED ||
+           (holder->write.length != WRITE_SHORT && holder->state != REQUEST_AGREEING);
 }
 
 /* Once a lock on a linearizable key is granted, all earlier writes of the key have been merged here. A read of a part
@@ -69,7 +85,8 @@ bool key_lock_may_pass_transaction(const struct operation *operation) {
 }
 
 bool key_lock_may_read_stale(const struct operation *operation, const struct request *holder) {
-    return holder != NULL && request_is_linearizable(holder) && operation_reads_one_replica(operation);
+    return holder != NULL && request_needs_leader(holder) && key_lock_may_pass_transaction(operation) &&
+           !operation_needs_leader(operation);
 }
 
 /* A read also passes a write that has not begun. A client that must see that write waits for its reply first. */
@@ -86,14 +103,13 @@ struct key_lock *key_lock_blocking(const struct shard *shard, const struct opera
         return NULL;
     }
     if (holder->state == REQUEST_LOCKED && shard->options.ordering != ORDERING_PER_KEY) {
-        return lock; /* commit_waits.h */
+        return lock; /* for commit_wait_ms() */
     }
     if (request_is_linearizable(holder)) {
         return lock;
     }
-    bool passes = key_lock_lets_reads_pass(holder) || holder->state == REQUEST_BARRIER
-                      ? key_lock_may_pass_transaction(operation)
-                      : operation_is_read(operation) && key_lock_holder_is_idle(holder);
+    bool passes = key_lock_lets_reads_pass(holder) ? key_lock_may_pass_transaction(operation)
+                                                   : operation_is_read(operation) && key_lock_holder_is_idle(holder);
     return passes ? NULL : lock;
 }
 
@@ -122,8 +138,7 @@ struct request *key_lock_next_queued(const struct key_lock *lock, const struct r
 }
 
 static bool waits_without_locks(const struct request *request) {
-    return request->operation.kind == OPERATION_LOCK && request->operation.lock.may_wait &&
-           !request_has(request, OPERATION_DELEGATED);
+    return request->operation.kind == OPERATION_LOCK && request->operation.lock.may_wait;
 }
 
 /* The oldest transaction changes places with the first. It must not pass one that holds locks, which would then wait

@@ -2,11 +2,10 @@
 
 #include "shared/shard_state.h"
 
-/* Delegated operations must keep their order. */
 bool large_writes_may_postpone(const struct shard *shard, const struct operation *operation,
                                const struct origin *origin) {
     const bool reads_key = operation->kind != OPERATION_RESTORE && operation_reads_first(operation);
-    if (!reads_key || (operation->flags & OPERATION_DELEGATED) != 0 || shard->load.budget.shared == NULL) {
+    if (!reads_key || shard->load.budget.shared == NULL) {
         return false;
     }
     if (origin->kind != ORIGIN_CLIENT) {

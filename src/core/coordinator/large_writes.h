@@ -3,7 +3,7 @@
  * client's shard learns its size, reserves the memory, and submits it again (core/api.h).
  *
  * Invariants:
- * - A postponed write has stored, leased and published nothing, and holds no lock while it waits.
+ * - A postponed write has stored and published nothing, and holds no lock while it waits.
  * - A write that has a reservation is not postponed, so it cannot starve if its values keep growing. */
 #ifndef GRAMME_CORE_COORDINATOR_LARGE_WRITES_H
 #define GRAMME_CORE_COORDINATOR_LARGE_WRITES_H

@@ -1,28 +1,25 @@
 #include "coordinator/lifecycle.h"
 
+#include "consensus/availability.h"
 #include "coordinator/write_turns.h"
 #include "base/mutant.h"
 #include "consensus/logs.h"
 #include "coordinator/batch.h"
-#include "coordinator/commit_waits.h"
 #include "coordinator/key_lock.h"
 #include "coordinator/large_reads.h"
 #include "coordinator/locks.h"
 #include "coordinator/no_ops.h"
-#include "coordinator/optimistic.h"
 #include "coordinator/participants.h"
 #include "coordinator/read.h"
 #include "coordinator/repeats.h"
 #include "coordinator/rerouting.h"
 #include "coordinator/request_events.h"
 #include "coordinator/versioning.h"
-#include "handover/lock_breaks.h"
 #include "queues/held_replies.h"
-#include "queues/item_leases.h"
 #include "queues/waits.h"
 #include "queues/woken_clients.h"
 #include "regions/shipping.h"
-#include "coordinator/attached_copy.h"
+#include "replica/sync/missed_writes.h"
 
 /* At most this many bytes of large values are being written at once, or a single larger value. Disks and connections
  * work in order, so small writes would otherwise queue behind all the large ones. */
@@ -39,26 +36,23 @@ static bool skips_key_lock(const struct request *request) {
 }
 
 /* A read that overlaps with a push could see the item before a blocked client has taken it. A wait that finds an item
- * gives its client the key, so no other pop may begin meanwhile. And a linearizable read that overlaps with a write
+ * gives its client the key, so no other pop may begin meanwhile. And a leader's read that overlaps with a write
  * could find the key expired just before that write renews it. */
 static bool must_exclude_writes(const struct shard *shard, const struct operation *read) {
-    const bool serves_in_turn = woken_clients_are_alone(shard) &&
-                                !(shard->has_leaders && operation_reads_one_replica(read)) &&
+    const bool serves_in_turn = woken_clients_are_alone(shard) && !operation_reads_one_replica(read) &&
                                 (operation_is(read, TRAIT_SLEEPS) || waits_has_any(shard, read->key));
-    return (serves_in_turn || operation_is_linearizable(read)) && key_lock_holder(shard, read->key) == NULL;
-}
-
-/* The dots of a proposal are not in the key's record, so even a write that does not read needs the lock for one. */
-static bool needs_key_lock(const struct request *request) {
-    return request_reads_before_writing(request) || attempt_exists(&request->operation.attempt);
+    return (serves_in_turn || operation_needs_leader(read)) && key_lock_holder(shard, read->key) == NULL;
 }
 
 static void answer_known_attempt(struct shard *shard, struct request *request);
 
 static void start(struct shard *shard, struct request *request) {
     request->queued_us += waited_us(shard, request);
-    if (request_is_linearizable(request)) {
+    if (request_needs_leader(request)) {
         logs_check_leader(shard, request->partition);
+        if (request->operation.kind == OPERATION_LOCK) {
+            availability_check_leader(shard, request->partition);
+        }
         if (!leader_serves(shard, request->partition)) {
             request_redirect(shard, request);
             return;
@@ -68,8 +62,6 @@ static void start(struct shard *shard, struct request *request) {
             return;
         }
         request->agreement.phase = AGREEMENT_STARTED;
-    } else if (shard->up.intercept_start(shard, request)) {
-        return;
     }
     if (operation_is_read(&request->operation)) {
         if (must_exclude_writes(shard, &request->operation)) {
@@ -78,24 +70,14 @@ static void start(struct shard *shard, struct request *request) {
         read_begin(shard, request);
         return;
     }
-    if (!needs_key_lock(request)) {
+    if (!request_reads_before_writing(request)) {
         batch_begin(shard, request);
         return;
     }
-    request->lock.breaks = lock_breaks_count(shard);
     if (!request->holds_key && !skips_key_lock(request)) {
         key_lock_acquire(shard, request);
     }
-    if (!request_reads_before_writing(request)) {
-        batch_begin(shard, request);
-    } else if (!request_is_linearizable(request) && attached_copy_of(shard, request) == NULL &&
-               optimistic_suits_request(shard, request)) {
-        request->write.mode = WRITE_OPTIMISTIC;
-        request->write.trusts_own_copy = optimistic_trusts_own_copy(shard, request);
-        batch_begin(shard, request);
-    } else {
-        read_begin(shard, request);
-    }
+    read_begin(shard, request);
 }
 
 static bool has_room_for_large(const struct coordinator *coordinator, const struct request *request) {
@@ -124,7 +106,7 @@ static void await_next_step(struct shard *shard) {
 /* A write locks its key while it is postponed, so that later requests for the key stay behind it. */
 static void postpone(struct shard *shard, struct request *request, enum request_state state, struct list *list) {
     if (!operation_is_read(&request->operation) ||
-        (request_is_linearizable(request) && must_exclude_writes(shard, &request->operation))) {
+        (request_needs_leader(request) && must_exclude_writes(shard, &request->operation))) {
         key_lock_acquire(shard, request);
     }
     request->state = state;
@@ -170,7 +152,8 @@ void request_queue_or_enter(struct shard *shard, struct request *request, struct
             list_push_back(&lock->queue, &request->waiting);
         }
         if (key_lock_may_pass_transaction(&request->operation)) {
-            timers_schedule(&shard->timers, &request->hedge.timer, commit_wait_end_of(shard, request));
+            timers_schedule(&shard->timers, &request->hedge.timer,
+                            instant_after_ms(shard_now(shard), commit_wait_ms(shard)));
         }
     } else {
         request_enter(shard, request);
@@ -195,7 +178,6 @@ static void release_key(struct shard *shard, struct view key, bool is_in_time) {
     ENSURE(lock != NULL);
     lock->holder = 0;
     lock->moved = is_in_time ? shard_now(shard) : lock->moved;
-    commit_waits_end(shard, lock);
     if (lock->is_handing_over) {
         return;
     }
@@ -231,7 +213,8 @@ static void start_postponed(struct shard *shard, struct request *request) {
         request->version_until = promised_until;
     }
     struct view key = arena_copy(&shard->scratch, request->operation.key);
-    const bool releases_key = !operation_is_read(&request->operation) && request->holds_key && !needs_key_lock(request);
+    const bool releases_key =
+        !operation_is_read(&request->operation) && request->holds_key && !request_reads_before_writing(request);
     request->holds_key = request->holds_key && !releases_key;
     start(shard, request);
     if (releases_key) {
@@ -318,7 +301,7 @@ static struct view release(struct shard *shard, struct request *request) {
     if (request->state == REQUEST_LOCKED) {
         locks_end(shard, request);
     }
-    if (request->lock.may_be_in_record && request->write.round == 0) {
+    if (request->lock.may_be_in_record && !request->write.is_sent) {
         locks_give_up_dots(shard, request);
     }
     struct list yielding;
@@ -327,11 +310,7 @@ static struct view release(struct shard *shard, struct request *request) {
         write_turns_on_unlock(shard, request, &yielding);
     }
     shard->coordinator->confirming_bytes -= request->agreement.result.size;
-    const bool delays_write = request->write.delays_unlocked_write;
     request_free(shard, request);
-    if (delays_write) {
-        shard->up.stamp_again(shard);
-    }
     if (holds_key) {
         release_key(shard, key, is_in_time);
     }
@@ -351,7 +330,7 @@ static struct result result_of_no_op(const struct shard *shard, const struct req
 }
 
 static bool is_redirect(const struct result *result) {
-    return result->reason == REASON_NOT_LEADER || reason_is_of_attempt(result->reason);
+    return reason_is_not_leader(result->reason) || reason_is_of_attempt(result->reason);
 }
 
 /* Returns true if the router has taken over the operation of a client of this node. */
@@ -373,11 +352,6 @@ static bool returns_to_router(struct shard *shard, struct request *request, cons
 static void answer(struct shard *shard, struct request *request, struct result result) {
     struct coordinator *coordinator = shard->coordinator;
     struct view key = request->operation.key;
-    if (request->write.early_reply == EARLY_REPLY_DONE) { /* its client has not waited for the last answer */
-        load_measured(shard,
-                      (request->queued_us + request->quorum.participants[request->quorum.self].took_us) * NS_PER_US);
-        return;
-    }
     if (returns_to_router(shard, request, &result) ||
         rerouting_takes(shard, &request->operation, &request->origin, &result, request->begun)) {
         return;
@@ -395,15 +369,12 @@ static void answer(struct shard *shard, struct request *request, struct result r
     coordinator->in_doubt += result.outcome == OUTCOME_INDOUBT && !is_left_to_origin ? 1 : 0;
     coordinator->no_quorum += result.outcome == OUTCOME_NOQUORUM ? 1 : 0;
     load_measured(shard, shard_now(shard).ns - request->begun.ns);
-    if (request->events.records.size > 0 && (!is_left_to_origin || request->write.is_witnessed)) {
+    if (request->events.records.size > 0 && !is_left_to_origin) {
         request_events_publish(shard, request, result.outcome);
     }
     if (outcome_is_good(result.outcome)) {
         result.detail = participants_describe_timing(shard, request);
-        result.has_written = request_sole_client(request) != 0 && request->write.round > 0;
-    }
-    if (result.outcome == OUTCOME_DONE && request->write.removed_item.size > 0) {
-        item_leases_end(shard, key, blob_view(&request->write.removed_item));
+        result.has_written = request_sole_client(request) != 0 && request->write.is_sent;
     }
     if (result.outcome == OUTCOME_NOREPLICAS && write_scope_is_unreachable(shard, &request->operation)) {
         result.detail = VIEW(WRITE_SCOPE_REFUSAL);
@@ -426,7 +397,6 @@ void request_finish_followers(struct shard *shard, struct request *leader, const
     LIST_DRAIN (struct request, follower, waiting, &leader->write.followers) {
         const struct result own = outcome_is_good(result->outcome) ? request_kept_reply(follower) : *result;
         follower->write.receipts = leader->write.receipts;
-        follower->write.is_witnessed = leader->write.is_witnessed;
         follower->read.sole_holder = leader->read.sole_holder;
         follower->agreement.phase = leader->agreement.phase;
         follower->agreement.judged_at = leader->agreement.judged_at;
@@ -511,6 +481,7 @@ static void answer_known_attempt(struct shard *shard, struct request *request) {
     }
     enter_confirming(shard, request, receipt->body);
     request->agreement.has_receipt = true;
+    request->write.has_no_op = write_scope_is_all_regions(shard, &request->operation); /* it ships the key first */
     leader_await_commit(shard, leader, &request->agreement.waiter);
     request_unlock(shard, request);
 }
@@ -524,11 +495,35 @@ static bool has_room_to_confirm(const struct shard *shard, const struct request 
 
 /* ---- all answers ---- */
 
-static const struct result not_leader = {.outcome = OUTCOME_NOREPLICAS, .reason = REASON_NOT_LEADER};
+static struct result not_leader(const struct shard *shard, const struct request *request) {
+    return (struct result){.outcome = OUTCOME_NOREPLICAS, .reason = availability_reason(shard, request->partition)};
+}
 
 void request_redirect(struct shard *shard, struct request *request) {
-    ENSURE(request->write.round == 0);
-    request_finish(shard, request, &not_leader);
+    ENSURE(!request->write.is_sent);
+    const struct result result = not_leader(shard, request);
+    request_finish(shard, request, &result);
+}
+
+static void publish_early(struct shard *shard, struct request *request) {
+    if (request->events.records.size > 0) {
+        request_events_publish(shard, request, request->reply.outcome);
+        blob_give(&shard->blobs, &request->events.records);
+    }
+}
+
+void request_await_copies(struct shard *shard, struct request *request) {
+    ENSURE(request->state == REQUEST_AGREEING && request->holds_key);
+    request->agreement.awaits_copies = request->agreement.needs_no_lock = true;
+    publish_early(shard, request);
+    LIST_FOR_EACH (struct request, follower, waiting, &request->write.followers) {
+        publish_early(shard, follower);
+    }
+    if (request->write.arrivals > 0) {
+        waits_wake(shard, request->operation.key, request->write.arrivals);
+        request->write.arrivals = 0;
+    }
+    request_unlock(shard, request);
 }
 
 void request_disown(struct shard *shard, struct request *request) {
@@ -545,14 +540,15 @@ void request_disown(struct shard *shard, struct request *request) {
  * context has only the epoch (merge_write.h). */
 static bool merge_ends_lock(const struct shard *shard, const struct request *request, enum outcome outcome) {
     const bool is_replay = request->operation.context.size == sizeof(uint64_t);
-    return request->write.round > 0 && outcome == OUTCOME_DONE && (shard->notify_flags == 0 || is_replay);
+    return request->write.is_sent && outcome == OUTCOME_DONE && (shard->notify_flags == 0 || is_replay);
 }
 
 void request_finish(struct shard *shard, struct request *request, const struct result *result) {
     struct result replacement;
     if (needs_confirming(request, result)) {
         if (!leader_serves(shard, request->partition)) {
-            result = &not_leader;
+            replacement = not_leader(shard, request);
+            result = &replacement;
         } else if (sender_confirms(shard, request)) {
             replacement = *result;
             replacement.judged_at_ms = request_wall(shard, request).ms;
@@ -564,13 +560,6 @@ void request_finish(struct shard *shard, struct request *request, const struct r
         } else {
             confirm(shard, request, *result);
             return;
-        }
-    }
-    if (request->state == REQUEST_PROPOSED) {
-        versioning_retire_actor(shard, request);
-        shipping_proposal_failed(shard, request->partition, request->begun);
-        if (result->outcome == OUTCOME_INDOUBT && attempt_exists(&request->operation.attempt)) {
-            request_trace(shard, request, (struct trace_record){.kind = TRACE_PROPOSAL_IN_DOUBT});
         }
     }
     answer(shard, request, *result);
@@ -603,7 +592,7 @@ void request_finish(struct shard *shard, struct request *request, const struct r
 }
 
 void request_leave(struct shard *shard, struct request *request) {
-    ENSURE(request->write.round == 0);
+    ENSURE(!request->write.is_sent);
     bool was_large = request->large_bytes > 0;
     if (request->lock.is_merged && request->write.arrivals > 0) {
         waits_wake(shard, request->operation.key, request->write.arrivals);
@@ -619,7 +608,7 @@ void request_finish_with(struct shard *shard, struct request *request, enum outc
 }
 
 void request_finish_postponed(struct shard *shard, struct request *request, size_t bytes) {
-    ENSURE(request->write.round == 0 && list_empty(&request->write.followers));
+    ENSURE(!request->write.is_sent && list_empty(&request->write.followers));
     const struct result result = large_reads_postponement(shard, bytes);
     request_finish(shard, request, &result);
 }
@@ -629,9 +618,24 @@ void request_succeed(struct shard *shard, struct request *request) {
     request_finish(shard, request, &result);
 }
 
+/* Its origin may then find a leader elsewhere, or make the request sloppy. */
+static bool has_lost_majority(struct shard *shard, const struct request *request) {
+    if (!request_needs_leader(request) || request_is_linearizable(request) ||
+        request->agreement.phase == AGREEMENT_NONE) {
+        return false;
+    }
+    availability_check_leader(shard, request->partition);
+    if (missed_writes_expect_peers(shard)) {
+        leader_depose(shard, request->partition); /* it has just woken, and its connections are being replaced */
+    }
+    return !leader_serves(shard, request->partition);
+}
+
 void request_fail(struct shard *shard, struct request *request) {
-    if (request->write.round > 0) {
+    if (request->write.is_sent) {
         request_finish_with(shard, request, MUTANT(INDOUBT_IS_FAILED) ? OUTCOME_NOREPLICAS : OUTCOME_INDOUBT, "");
+    } else if (has_lost_majority(shard, request)) {
+        request_redirect(shard, request);
     } else if (operation_is_read(&request->operation) || request->state == REQUEST_READING) {
         request_finish_with(shard, request, OUTCOME_NOQUORUM, "");
     } else {
@@ -640,7 +644,7 @@ void request_fail(struct shard *shard, struct request *request) {
 }
 
 void request_fail_withheld(struct shard *shard, struct request *request) {
-    if (request->write.round > 0) {
+    if (request->write.is_sent) {
         request_fail(shard, request);
     } else {
         request_finish_with(shard, request, OUTCOME_NOQUORUM,
@@ -653,7 +657,7 @@ void request_refuse(struct shard *shard, struct request *request, struct view er
 }
 
 void request_refuse_because(struct shard *shard, struct request *request, enum reason reason, struct view error) {
-    if (request->write.round > 0) {
+    if (request->write.is_sent) {
         request_fail(shard, request);
     } else {
         request_finish(shard, request, &(struct result){.outcome = OUTCOME_REFUSED, .reason = reason, .detail = error});

@@ -22,7 +22,7 @@ void request_start_deferred(struct shard *shard);
 void request_unlock(struct shard *shard, struct request *request);
 /* A transaction has locked the key. Starts the queued reads, which need not wait for it. */
 void request_start_passing_reads(struct shard *shard, struct view key);
-/* A read in the queue of its key has waited as long as commit_waits.h allows. */
+/* A read in the queue of its key has waited for commit_wait_ms(). */
 void request_end_commit_wait(struct shard *shard, struct request *request);
 /* Answers an OPERATION_INSPECT with this node's copy of the key, after waiting for the disk if necessary. */
 void request_inspect(struct shard *shard, struct request *request);
@@ -39,10 +39,10 @@ void request_fail(struct shard *shard, struct request *request);
 /* Like request_fail(), for a request that depends on writes which this region may have lost (replica/sync/informed.h).
  */
 void request_fail_withheld(struct shard *shard, struct request *request);
-/* Ends the request with the error, or with INDOUBT if its first round was already sent. */
+/* Ends the request with the error, or with INDOUBT if its write was already sent. */
 void request_refuse(struct shard *shard, struct request *request, struct view error);
 void request_refuse_because(struct shard *shard, struct request *request, enum reason reason, struct view error);
-/* Ends a request on a linearizable key that has written nothing, so that another leader can serve it. */
+/* Ends a request at a leader that has written nothing, so that another leader can serve it. */
 void request_redirect(struct shard *shard, struct request *request);
 /* Answers the request and its followers with INDOUBT. The request lives on without an origin. */
 void request_disown(struct shard *shard, struct request *request);
@@ -51,5 +51,8 @@ void request_leave(struct shard *shard, struct request *request);
 void request_finish_followers(struct shard *shard, struct request *leader, const struct result *result);
 /* Ends a write that has to wait for memory (large_writes.h). */
 void request_finish_postponed(struct shard *shard, struct request *request, size_t bytes);
+/* The request's entry is merged here, and only its reply has to wait (extra_copies.h). Later writes of the key go on.
+ */
+void request_await_copies(struct shard *shard, struct request *request);
 
 #endif

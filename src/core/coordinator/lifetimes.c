@@ -19,11 +19,6 @@ void lifetimes_take_absence(struct request *request, struct view horizon) {
     }
 }
 
-void lifetimes_take_report(struct request *request, struct lifetime lifetime, struct hybrid_time greatest) {
-    raise_horizon(request, lifetime_is_over(lifetime) ? hybrid_time_max(lifetime.after, greatest) : lifetime.after);
-    request->lifetime.must_pin = request->lifetime.must_pin || lifetime_is_pinned(lifetime);
-}
-
 /* A hint is never evicted, because its replicas may have nothing else that tells them of its writes. */
 static bool apply_horizon(struct shard *shard, const struct request *request, struct copy *copy) {
     if (object_is_absent(&copy->object)) {
@@ -67,8 +62,7 @@ static struct object placeholder(struct shard *shard, struct request *request) {
 }
 
 bool lifetimes_prepare_write(struct shard *shard, struct request *request, struct copy *copy) {
-    if (!keyspace_is_cache(request->keyspace) && !lifetime_is_set(copy->object.lifetime) &&
-        !request->lifetime.was_evicted) {
+    if (!keyspace_is_cache(request->keyspace) && !lifetime_is_set(copy->object.lifetime)) {
         return true;
     }
     if (!apply_horizon(shard, request, copy)) {
@@ -96,23 +90,6 @@ void lifetimes_resume_long_write(struct shard *shard, struct request *request, c
     draft->object.lifetime = lifetime_after(keyspace_of(shard, request), &draft->object, request->lifetime.horizon);
 }
 
-bool lifetimes_begin_second_round(struct shard *shard, struct request *request, const struct copy *copy) {
-    const struct object *object = &copy->object;
-    struct context siblings;
-    request->lifetime.was_evicted = request->lifetime.is_unpinned &&
-                                    operation_is(&request->operation, TRAIT_WRITES_VALUE) &&
-                                    !context_contains(&object->context, request->write.dot);
-    if (!request->lifetime.was_evicted) {
-        return true;
-    }
-    if (request->lifetime.must_pin || !request_decode_context(shard, blob_view(&request->write.siblings), &siblings)) {
-        return false;
-    }
-    raise_horizon(request, hybrid_time_max(siblings.greatest, horizon_covering(object)));
-    return object_is_absent(object) ||
-           lifetime_is_over(lifetime_after(keyspace_of(shard, request), object, request->lifetime.horizon));
-}
-
 void lifetimes_finish_draft(struct shard *shard, struct request *request, const struct copy *copy, struct draft *draft,
                             const struct effect *effect) {
     struct object *object = &draft->object;
@@ -121,7 +98,7 @@ void lifetimes_finish_draft(struct shard *shard, struct request *request, const 
         /* A client's context can replace values that this node has never seen, and those may be pinned. */
         bool replaces_unseen = effect != NULL && request->operation.context.size > 0 &&
                                !context_covered_by(&effect->past, &copy->object.context);
-        if (request->lifetime.must_pin || replaces_unseen || !keyspace_is_cache(keyspace)) {
+        if (replaces_unseen || !keyspace_is_cache(keyspace)) {
             object->lifetime.born.value = 0;
         }
         object->lifetime = lifetime_after(keyspace, object, (struct hybrid_time){0});

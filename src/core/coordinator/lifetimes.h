@@ -9,8 +9,6 @@
 
 /* A replica has answered a read with ANSWER_ABSENT and these bytes. */
 void lifetimes_take_absence(struct request *request, struct view horizon);
-/* A replica has answered a first round with the lifetime and the greatest time of its merged copy. */
-void lifetimes_take_report(struct request *request, struct lifetime lifetime, struct hybrid_time greatest);
 
 /* ---- the end of a read ---- */
 
@@ -32,9 +30,6 @@ void lifetimes_prepare_lock(struct shard *shard, struct request *request, struct
 /* A long task starts from the stored copy, so its draft lacks what lifetimes_prepare_write() has added. */
 void lifetimes_resume_long_write(struct shard *shard, struct request *request, const struct copy *copy,
                                  struct draft *draft);
-/* If the first round's value has been evicted here, writing it again could undo a later write. The second round then
- * evicts the reported siblings instead. Returns false if it cannot, because they are pinned. */
-bool lifetimes_begin_second_round(struct shard *shard, struct request *request, const struct copy *copy);
 /* Pins the draft if a horizon could not protect what it replaces, or must not remove what it writes. */
 void lifetimes_finish_draft(struct shard *shard, struct request *request, const struct copy *copy, struct draft *draft,
                             const struct effect *effect);

@@ -5,15 +5,13 @@
 #include "coordinator/lifecycle.h"
 #include "coordinator/participants.h"
 #include "coordinator/read.h"
-#include "handover/lock_breaks.h"
-#include "handover/router_choice.h"
+#include "coordinator/router_choice.h"
 #include "coordinator/versioning.h"
 #include "coordinator/write_obstacle.h"
 #include "links/lane.h"
 #include "queues/waits.h"
 #include "replica/absences.h"
 #include "replica/cache/cache_index.h"
-#include "queues/item_leases.h"
 #include "wire/group_message.h"
 
 /* Long enough for a keeper to store a redo record again and to send its deltas. */
@@ -21,7 +19,7 @@ enum { LINGER_MS = 300 };
 
 /* ---- granting ---- */
 
-/* The second round of a plain SET would overwrite the transaction's write, although that has seen the first round. */
+/* A sloppy write that takes no lock may still fail, so a transaction must not build on it. */
 static bool is_being_written(const struct shard *shard, struct view key) {
     const struct list *active = &shard->coordinator->active;
     LIST_FOR_EACH (const struct request, request, active, active) {
@@ -53,7 +51,6 @@ static struct hybrid_time oldest_time(const struct object *object, struct hybrid
     return part != NULL && part->oldest.value != 0 && part->oldest.value < oldest.value ? part->oldest : oldest;
 }
 
-/* A page comes with the leases of its whole list, because an item may have been leased since the root was locked. */
 static void keep_answer(struct shard *shard, struct request *request, const struct copy *copy) {
     struct held_message message = {
         .hold = request->id,
@@ -62,7 +59,6 @@ static void keep_answer(struct shard *shard, struct request *request, const stru
         .stamp = request->write.version.stamp,
         .object = copy->record.object_bytes,
     };
-    message.reserved_count = item_leases_of(shard, request->operation.key, &message.reserved);
     struct buffer encoded = {0};
     held_message_encode(&encoded, &message);
     request_keep(shard, &request->reply.object, buffer_view(&encoded));
@@ -85,8 +81,8 @@ static void lock(struct shard *shard, struct request *request, const struct copy
         .oldest = oldest_time(&copy->object, request->write.version.stamp.time),
         .bytes = bytes,
         .may_be_in_record = !request_is_linearizable(request),
-        .breaks = request->lock.breaks,
     };
+    request->write.base_fingerprint = copy->object.collection != NULL ? copy->object.collection->fingerprint : 0;
     enter_locked(shard, request);
     shard->coordinator->locks_granted++;
 }
@@ -140,7 +136,7 @@ void locks_grant(struct shard *shard, struct request *request, const struct copy
     struct result result = {.outcome = OUTCOME_DONE,
                             .reason = waits_has_any(shard, request->operation.key) ? REASON_HAS_BLOCKED : REASON_NONE,
                             .absent_since = absences_since(shard, request->operation.key),
-                            .judged_at_ms = request_is_linearizable(request) ? request_wall(shard, request).ms : 0,
+                            .judged_at_ms = request_needs_leader(request) ? request_wall(shard, request).ms : 0,
                             .sole_holders = request->read.sole_holder,
                             .carries_floors = shard->floor.is_any,
                             .context = view_of(&obstacle, obstacle != WRITE_OBSTACLE_NONE ? 1 : 0),
@@ -233,13 +229,13 @@ void locks_release_granted(struct shard *shard, struct view key, struct hybrid_t
 }
 
 void locks_linger(struct shard *shard, struct request *request) {
-    ENSURE(request->wait == WAIT_NONE && request->write.round == 0);
+    ENSURE(request->wait == WAIT_NONE && !request->write.is_sent);
     if (request->state != REQUEST_LOCKED) {
         enter_locked(shard, request);
     }
     request->origin = (struct origin){.kind = ORIGIN_NOBODY};
     timers_schedule(&shard->timers, &request->deadline.timer,
-                    instant_after_ms(shard_now(shard), request_is_linearizable(request) ? 0 : LINGER_MS));
+                    instant_after_ms(shard_now(shard), request_needs_leader(request) ? 0 : LINGER_MS));
 }
 
 /* The delta comes here only if this node is still the key's coordinator. */
@@ -274,9 +270,8 @@ bool locks_is_broken(const struct shard *shard, const struct request *request) {
     const struct request_lock *lock = &request->lock;
     uint64_t flushed = floor_of_key(&shard->floor, request->operation.key).value;
     bool was_flushed = flushed != 0 && flushed >= lock->oldest.value;
-    if (request_is_linearizable(request)) {
+    if (request_needs_leader(request)) {
         return was_flushed || !leader_serves(shard, request->partition);
     }
-    return was_flushed || request_lost_data(shard, request) ||
-           lock_breaks_since(shard, lock->breaks, request->partition, shard->self);
+    return was_flushed || request_lost_data(shard, request);
 }

@@ -40,8 +40,8 @@ void locks_await_delta(struct shard *shard, struct request *request);
 void locks_give_up_dots(struct shard *shard, const struct request *request);
 /* The request leaves the LOCKED state, to be written or to end. */
 void locks_end(struct shard *shard, struct request *request);
-/* Whether the transaction may no longer write the key. Another coordinator may have written it without a handover
- * (handover/lock_breaks.h). Or a flush or a lost record has removed some of what was read. */
+/* Whether the transaction may no longer write the key. Its term has ended, or a flush or a lost record has
+ * removed some of what was read. */
 bool locks_is_broken(const struct shard *shard, const struct request *request);
 /* A write of the key that this shard coordinated has ended. */
 void locks_on_write_ended(struct shard *shard, struct view key);

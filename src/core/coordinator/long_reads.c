@@ -64,7 +64,7 @@ static void evaluate(struct long_task *task, size_t read_bytes_max) {
         .trees = &task->trees,
     };
     const struct result result = apply_evaluate(&task->object, &reading->operation, &env, &effect);
-    ENSURE(effect.kind == EFFECT_NONE && effect.leases.size == 0 && effect.releases.size == 0);
+    ENSURE(effect.kind == EFFECT_NONE);
     ENSURE(result.outcome == OUTCOME_DONE || task->trees.failed != NULL);
     reading->result.reason = result.reason;
     task->queue = effect.is_long ? VERY_LONG_READS : task->queue;

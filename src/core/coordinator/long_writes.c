@@ -39,17 +39,11 @@ static void apply_command(struct long_task *task) {
 }
 
 static struct apply_env env_for_task(const struct apply_env *env, struct long_task *task) {
-    struct view *leased = ARENA_ARRAY(&task->inputs, struct view, env->leased_count);
-    for (size_t i = 0; i < env->leased_count; i++) {
-        leased[i] = arena_copy(&task->inputs, env->leased[i]);
-    }
     return (struct apply_env){
         .now = env->now,
         .arena = &task->work,
         .reply_bytes_max = env->reply_bytes_max,
         .read_bytes_max = env->read_bytes_max,
-        .leased = leased,
-        .leased_count = env->leased_count,
         .trees = &task->trees,
     };
 }

@@ -24,7 +24,7 @@ struct held_message merge_write_decode_lock(struct shard *shard, const struct re
                                             struct object *ret_object) {
     struct held_message granted;
     *ret_object = object_empty();
-    const bool is_valid = held_message_decode(blob_view(&lock->reply.object), &shard->scratch, &granted) &&
+    const bool is_valid = held_message_decode(blob_view(&lock->reply.object), &granted) &&
                           (granted.object.size == 0 || object_decode(granted.object, &shard->scratch, ret_object));
     ENSURE(is_valid);
     return granted;
@@ -37,7 +37,7 @@ static bool may_owe_resets(struct shard *shard, const struct request *lock, cons
         (part->kind != VALUE_FIELD && part->kind != VALUE_SCORE && part->kind != VALUE_TOMBSTONE)) {
         return false;
     }
-    if (lock->state == REQUEST_PROPOSED) {
+    if (lock->state == REQUEST_AGREEING) {
         return lock->write.base_fingerprint == part->fingerprint;
     }
     (void)merge_write_decode_lock(shard, lock, &locked);
@@ -67,7 +67,8 @@ static enum storage_status merge_with_copy(struct shard *shard, struct partition
     struct copy *copy = &ret_merge->copy;
     struct collection_merge *result = &ret_merge->result;
     *result = (struct collection_merge){0};
-    enum storage_status status = replica_load(shard, partition, key, copy);
+    enum storage_status status = pace == MERGE_MAY_USE_TASK ? replica_load_for_merge(shard, partition, key, delta, copy)
+                                                            : replica_load(shard, partition, key, copy);
     if (status != STORAGE_FOUND && status != STORAGE_ABSENT) {
         return status;
     }
@@ -85,21 +86,6 @@ static enum storage_status merge_with_copy(struct shard *shard, struct partition
         status = collections_merge_completely(shard, partition, key, copy, delta, result);
     }
     return status;
-}
-
-enum storage_status merge_write_own_delta(struct shard *shard, const struct request *request,
-                                          const struct object *delta, struct copy *ret_copy,
-                                          struct object *ret_merged) {
-    const struct request *lock = request->write.length == WRITE_SHORT ? request : NULL;
-    struct delta_merge merge;
-    const enum storage_status status =
-        merge_with_copy(shard, request->partition, request->operation.key, delta, MERGE_MAY_USE_TASK, lock, &merge);
-    if (status != STORAGE_FOUND) {
-        return status;
-    }
-    *ret_copy = merge.copy;
-    *ret_merged = merge.result.object;
-    return merge.result.progress != MERGE_BEHIND && context_fits(&ret_merged->context) ? STORAGE_FOUND : STORAGE_ERROR;
 }
 
 /* Two locks of a key can have the same timestamp, as when two coordinators grant them, but not the same actor. */
@@ -212,18 +198,10 @@ void merge_write_begin(struct shard *shard, struct request *request) {
     }
 }
 
-/* ---- writing to this replica alone ---- */
+/* ---- writing to the leader's own copy ---- */
 
 /* This node has made the delta, and has now stored it. */
-static void finish_own_write(struct shard *shard, struct partition partition, struct view key, const struct copy *copy,
-                             const struct object *delta) {
-    if (shipping_is_on(shard)) {
-        buffer_clear(&shard->encoded);
-        object_encode(&shard->encoded, delta);
-        const struct message_put put =
-            replica_put_message(shard, shard->ring, partition, key, buffer_view(&shard->encoded));
-        bundle_ship(shard, &put, shard_now(shard));
-    }
+static void count_own_write(struct shard *shard, struct view key, const struct copy *copy) {
     shard->coordinator->puts++;
     versioning_forget_retired(shard, key, copy->record.local.actor);
 }
@@ -238,17 +216,18 @@ enum storage_status merge_write_from_log(struct shard *shard, struct partition p
         replica_family(shard, partition) == STORAGE_HINTS) {
         return STORAGE_ERROR;
     }
+    if (shard_traces_keys(shard) && (holder == NULL || holder->agreement.is_part)) {
+        shard_trace(shard, &(struct trace_record){.kind = TRACE_REDO_MERGE, .key = write->key, .object = &sent});
+    }
     if (!floor_leaves(shard, write->key, &sent, &delta)) {
-        if (shard_traces_keys(shard)) {
-            shard_trace(shard, &(struct trace_record){.kind = TRACE_REDO_MERGE, .key = write->key, .object = &sent});
-        }
         return STORAGE_FOUND;
     }
     delta.lifetime = lifetime_of_delta(shard, write->key, &delta);
     delta.mark = LABEL_FIRST;
     clock_observe(&shard->clock, shard_wall(shard), object_greatest_time(&delta));
+    const bool may_owe = holder != NULL && !request_is_linearizable(holder) && holder->write.length == WRITE_SHORT;
     const enum storage_status status =
-        merge_with_copy(shard, partition, write->key, &delta, MERGE_MAY_USE_TASK, NULL, &merge);
+        merge_with_copy(shard, partition, write->key, &delta, MERGE_MAY_USE_TASK, may_owe ? holder : NULL, &merge);
     if (status != STORAGE_FOUND || !context_fits(&merge.result.object.context)) {
         return status == STORAGE_PENDING ? STORAGE_PENDING : STORAGE_ERROR;
     }
@@ -261,77 +240,6 @@ enum storage_status merge_write_from_log(struct shard *shard, struct partition p
         STORAGE_ERROR) {
         return STORAGE_ERROR;
     }
-    finish_own_write(shard, partition, write->key, &merge.copy, &delta);
+    count_own_write(shard, write->key, &merge.copy);
     return STORAGE_FOUND;
-}
-
-/* `request` is the key's lock. The key stays locked, because the commit could still be lost with this disk. */
-static enum storage_status store_at_holder(struct shard *shard, struct request *request, const struct redo_lock *lock,
-                                           struct delta_merge *merge, const struct object *delta) {
-    const struct view key = request->operation.key;
-    const bool keeps_actor = continue_actor(request, lock, &merge->copy);
-    if (replica_write(shard, request->partition, key, &merge->copy, &merge->result.object, 0, 0) == STORAGE_ERROR) {
-        return STORAGE_ERROR;
-    }
-    finish_own_write(shard, request->partition, key, &merge->copy, delta);
-    note_merged(shard, request, keeps_actor, lock->arrivals);
-    return STORAGE_FOUND;
-}
-
-static enum storage_status store_at_replica(struct shard *shard, struct partition partition, struct view key,
-                                            struct member_index holder, const struct delta_merge *merge) {
-    if (replica_write(shard, partition, key, &merge->copy, &merge->result.object, 0, 0) == STORAGE_ERROR) {
-        return STORAGE_ERROR;
-    }
-    shard->replica->puts++;
-    if (merge->result.progress != MERGE_COMPLETE || merge->result.object.collection != NULL) {
-        replica_catch_up_after(shard, partition, key, holder, &merge->result, CATCH_UP_IN_BACKGROUND);
-    }
-    return merge->result.progress == MERGE_BEHIND ? STORAGE_ERROR : STORAGE_FOUND;
-}
-
-/* A replica must be in contact with the lock holder. Only the loss of that contact makes it ship the write to other
- * regions in the holder's place. `granted` is the key's lock at this node, or NULL. */
-static bool is_with_holder(struct shard *shard, struct partition partition, struct member_index holder,
-                           const struct request *granted) {
-    const bool lock_matches =
-        member_index_equal(holder, shard->self) ? granted != NULL && !locks_is_broken(shard, granted) : granted == NULL;
-    return lock_matches && peer_still_answers(shard, holder, partition);
-}
-
-static bool may_write_locally(struct shard *shard, struct view key, uint64_t label) {
-    return !label_refuses(shard, label, false) && label_is_learnt(shard) &&
-           !keyspace_is_linearizable(keyspace_of_key(shard->options.keyspaces, key));
-}
-
-enum storage_status merge_write_locally(struct shard *shard, struct partition partition, const struct redo_entry *entry,
-                                        const struct redo_lock *lock, uint64_t label) {
-    struct request *request = find_lock(shard, entry->key, entry->locked_at, lock);
-    struct member_index holder;
-    struct object sent;
-    struct object delta;
-    struct delta_merge merge;
-    if (!may_write_locally(shard, entry->key, label) || !ring_find_member(shard->ring, lock->holder, &holder) ||
-        !is_with_holder(shard, partition, holder, request)) {
-        return STORAGE_ERROR;
-    }
-    if (!decode_delta(shard, entry->delta, &sent) || !floor_leaves(shard, entry->key, &sent, &delta)) {
-        return STORAGE_ERROR;
-    }
-    delta.lifetime = lifetime_of_delta(shard, entry->key, &delta);
-    delta.mark = LABEL_FIRST;
-    clock_observe(&shard->clock, shard_wall(shard), object_greatest_time(&delta));
-    const enum storage_status status =
-        merge_with_copy(shard, partition, entry->key, &delta, MERGE_AT_ONCE, request, &merge);
-    if (status != STORAGE_FOUND || !context_fits(&merge.result.object.context) ||
-        (request == NULL && replica_merge_grows(&merge.copy, &merge.result) && !load_takes_put(shard))) {
-        return status == STORAGE_PENDING ? STORAGE_PENDING : STORAGE_ERROR;
-    }
-    if (shard_traces_keys(shard)) {
-        shard_trace(shard, &(struct trace_record){.kind = TRACE_REDO_MERGE, .key = entry->key, .object = &delta});
-    }
-    replica_trace_stored(shard, entry->key, &merge.result.object, false);
-    change_times_note(shard->early_merges, entry->key, shard_clock(shard));
-    return request != NULL ? store_at_holder(shard, request, lock, &merge, &delta)
-                           : store_at_replica(shard, partition, entry->key, holder, &merge);
 }

@@ -22,19 +22,9 @@ struct held_message merge_write_decode_lock(struct shard *shard, const struct re
 enum storage_status merge_write_under_lock(struct shard *shard, const struct request *lock, const struct copy *copy,
                                            const struct object *delta, struct collection_merge *ret_merge);
 
-/* Loads the key's copy, and merges the delta of a PROPOSED request with it. Returns FOUND, PENDING or an error. */
-enum storage_status merge_write_own_delta(struct shard *shard, const struct request *request,
-                                          const struct object *delta, struct copy *ret_copy, struct object *ret_merged);
-
-/* Merges a committed write of the log into the leader's copy without an fsync, and ships it to the other regions.
- * `holder` is the request that has made the delta, or NULL. Returns FOUND, PENDING or ERROR. */
+/* Merges a committed write of the log into the leader's copy without an fsync. `holder` is the request that has made
+ * the delta, or NULL. Returns FOUND, PENDING or ERROR. */
 enum storage_status merge_write_from_log(struct shard *shard, struct partition partition, const struct log_write *write,
                                          const struct request *holder);
-
-/* Merges the delta into this replica's copy alone, for a commit in one step (transactions/commit/one_step.h). `label`
- * is the record's epoch. Returns FOUND without waiting for the disk, PENDING if the caller must park on the key, or
- * ERROR. */
-enum storage_status merge_write_locally(struct shard *shard, struct partition partition, const struct redo_entry *entry,
-                                        const struct redo_lock *lock, uint64_t label);
 
 #endif

@@ -3,9 +3,9 @@
 #include "coordinator/key_lock.h"
 #include "coordinator/lifecycle.h"
 #include "coordinator/rerouting.h"
-#include "coordinator/write_leases.h"
 #include "links/lane.h"
 #include "links/speed.h"
+#include "wire/lease_message.h"
 
 enum { RENEWALS_PER_DEADLINE = 4, LAST_MOMENT_MS = 3 * HEARTBEAT_MS / 2 };
 
@@ -13,8 +13,7 @@ enum { RENEWALS_PER_DEADLINE = 4, LAST_MOMENT_MS = 3 * HEARTBEAT_MS / 2 };
 static bool has_waited_long(const struct shard *shard, const struct request *request) {
     return request->state == REQUEST_QUEUED && timer_is_scheduled(&request->deadline.timer) &&
            shard_has_elapsed(shard, request->begun, request->operation.deadline_ms / RENEWALS_PER_DEADLINE) &&
-           !request->awaits_handover && !operation_is(&request->operation, TRAIT_SLEEPS) &&
-           !request_has(request, OPERATION_DELEGATED);
+           !operation_is(&request->operation, TRAIT_SLEEPS);
 }
 
 /* A long write ends by itself if it stands still. A script can loop, and then saturates its shard by itself. */
@@ -55,13 +54,25 @@ static bool may_send_back(const struct shard *shard, const struct request *reque
     return (first != request || must_leave) && sender_asks_again(request);
 }
 
+static void ask_for_deadline(struct shard *shard, const struct request *request) {
+    const struct source *sender = &request->origin.source;
+    struct buffer *output = sender->lane != NULL && source_is_heard(sender) ? source_output(shard, sender, 0) : NULL;
+    if (output != NULL) {
+        message_encode_lease(output, MESSAGE_RENEW_LEASE,
+                             &(struct message_lease){.operation = request->origin.token,
+                                                     .request = request->id,
+                                                     .since = shard_now(shard),
+                                                     .lease_ms = request->operation.deadline_ms});
+    }
+}
+
 static void give_more_time(struct shard *shard, struct request *request) {
     if (request->operation.kind == OPERATION_LOCK) {
         if (may_send_back(shard, request)) {
             request_finish(shard, request, &(struct result){.outcome = OUTCOME_UNCHANGED, .reason = REASON_LOAD});
         }
     } else if (!request_is_local(request)) {
-        write_leases_ask_for_deadline(shard, request);
+        ask_for_deadline(shard, request);
     } else if (rerouting_allows_waiting(shard, &request->operation, &request->origin, request->begun)) {
         restart_deadline(shard, request, shard_now(shard));
         shard->up.still_working(shard, &request->origin);
@@ -87,8 +98,18 @@ void moving_queues_tick(struct shard *shard) {
     }
 }
 
-void moving_queues_on_renewed(struct shard *shard, struct request *request, struct instant since) {
-    if (since.ns > request->begun.ns && has_waited_long(shard, request) && is_in_moving_queue(shard, request)) {
-        restart_deadline(shard, request, since);
+/* The time counts from when this node asked, and at the sender from when it agreed. A late message can therefore only
+ * make this node's deadline the earlier one. */
+void moving_queues_on_renewed(struct shard *shard, const struct source *source, struct view body) {
+    struct message_lease lease;
+    struct request *request = message_decode_lease(body, &lease) ? request_find(shard, lease.request) : NULL;
+    if (request == NULL || source->lane == NULL || request->origin.source.lane == NULL ||
+        lease.since.ns > shard_now(shard).ns || request->origin.source.lane->peer != source->lane->peer ||
+        request->origin.token != lease.operation) {
+        return;
+    }
+    request->version_until.ns = max_u64(request->version_until.ns, instant_after_ms(lease.since, lease.lease_ms).ns);
+    if (lease.since.ns > request->begun.ns && has_waited_long(shard, request) && is_in_moving_queue(shard, request)) {
+        restart_deadline(shard, request, lease.since);
     }
 }

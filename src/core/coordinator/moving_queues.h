@@ -14,6 +14,7 @@
 #define GRAMME_CORE_COORDINATOR_MOVING_QUEUES_H
 
 #include "base/identity.h"
+#include "shared/origin.h"
 
 struct request;
 struct shard;
@@ -21,7 +22,7 @@ struct shard;
 void moving_queues_tick(struct shard *shard);
 /* Whether the request is a transaction's, which will be sent back before its deadline. */
 bool moving_queues_will_send_back(const struct shard *shard, const struct request *request);
-/* The sender of the request has agreed to a lease that counts from `since`. */
-void moving_queues_on_renewed(struct shard *shard, struct request *request, struct instant since);
+/* The sender of a forwarded request has agreed to wait for another deadline. */
+void moving_queues_on_renewed(struct shard *shard, const struct source *source, struct view body);
 
 #endif

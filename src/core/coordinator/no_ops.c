@@ -9,8 +9,7 @@ static bool is_on_type(const struct operation *operation) {
 }
 
 bool operation_is_pop(const struct operation *operation) {
-    static const char *const pops[] = {"lpop",       "rpop",         "spop",        "zpopmin",     "zpopmax",
-                                       "gramme.pop", "gramme.offer", "gramme.take", "gramme.leave"};
+    static const char *const pops[] = {"lpop", "rpop", "spop", "zpopmin", "zpopmax", "gramme.pop"};
     for (size_t i = 0; is_on_type(operation) && i < sizeof(pops) / sizeof(pops[0]); i++) {
         if (view_equal_ignoring_case(type_arguments_name(operation->value), view_of_string(pops[i]))) {
             return true;

@@ -1,7 +1,5 @@
 #include "coordinator/quorum.h"
 
-#include "base/mutant.h"
-
 static uint8_t least(uint32_t a, uint32_t b) {
     return (uint8_t)(a < b ? a : b);
 }
@@ -21,13 +19,30 @@ static void set_majorities(struct quorum *quorum, uint32_t read_replicas, uint32
     quorum->primary_read_quorum = quorum->read_quorum;
 }
 
+/* A leader that is not current must meet every committed write. A replica whose weak durability may have lost writes is
+ * not in sync until it has met all others, so there any replica's value counts, as in a sloppy read. */
+static void raise_to_majorities(struct quorum *quorum, const struct operation *operation,
+                                const struct keyspace *keyspace) {
+    const uint8_t majority = majority_of(quorum->placements[PLACEMENT_READ].replica_count);
+    const bool is_blind = operation_may_skip_read(operation);
+    quorum->read_quorum = is_blind ? majority : greatest(quorum->read_quorum, majority);
+    quorum->primary_read_quorum = greatest(least(quorum->primary_read_quorum, quorum->read_quorum),
+                                           keyspace->durability == DURABILITY_SYNC ? majority : 0);
+    for (uint32_t kind = 0; kind < PLACEMENT_KINDS && !operation_is_sloppy(operation); kind++) {
+        struct placement_quorum *placement = &quorum->placements[kind];
+        const uint8_t voters = least(majority_of(placement->replica_count), placement->replica_count);
+        placement->write_quorum = greatest(placement->write_quorum, voters);
+        placement->primary_write_quorum = greatest(placement->primary_write_quorum, voters);
+    }
+}
+
 void quorum_set_sizes(struct quorum *quorum, const struct operation *operation, const struct keyspace *keyspace,
                       uint32_t read_replicas, uint32_t other_replicas) {
     if (operation_is_linearizable(operation)) {
         set_majorities(quorum, read_replicas, other_replicas);
         return;
     }
-    uint8_t write_quorum = operation->write_quorum != 0 ? operation->write_quorum : keyspace->write_quorum;
+    const uint8_t write_quorum = operation_write_quorum(operation, keyspace);
     uint8_t primary_write_quorum = greatest(operation->primary_write_quorum, keyspace->primary_write_quorum);
     for (uint32_t kind = 0; kind < PLACEMENT_KINDS; kind++) {
         struct placement_quorum *placement = &quorum->placements[kind];
@@ -41,12 +56,15 @@ void quorum_set_sizes(struct quorum *quorum, const struct operation *operation, 
     uint8_t read_quorum = operation_is(operation, TRAIT_SLEEPS) && !asks_again ? 1 : operation->read_quorum;
     quorum->read_quorum = least(read_quorum != 0 ? read_quorum : keyspace->read_quorum, read_replicas);
     /* Like a plain SET, a transaction of SETs must hear of every acknowledged write, which takes N-W+1 replicas. */
-    if ((operation->flags & OPERATION_MAY_SKIP_READ) != 0) {
+    if (operation_may_skip_read(operation)) {
         uint32_t overlapping = read_replicas + 1 - quorum->placements[PLACEMENT_READ].write_quorum;
         quorum->read_quorum = least(greatest(quorum->read_quorum, overlapping), read_replicas);
     }
     quorum->primary_read_quorum =
         least(greatest(operation->primary_read_quorum, keyspace->primary_read_quorum), quorum->read_quorum);
+    if (operation_needs_leader(operation)) {
+        raise_to_majorities(quorum, operation, keyspace);
+    }
 }
 
 /* ---- participants ---- */
@@ -58,7 +76,6 @@ void quorum_clear(struct quorum *quorum) {
     quorum->primary_copies = 0;
     quorum->preferred_copies = 0;
     quorum->is_overdue = false;
-    quorum->sibling_reports = 0;
 }
 
 struct participant *quorum_find(struct quorum *quorum, struct member_index member) {
@@ -123,8 +140,7 @@ void quorum_count_copy(struct quorum *quorum, const struct participant *particip
 }
 
 static uint32_t primary_copies_missing(const struct quorum *quorum) {
-    uint32_t primary_copies = MUTANT(FALLBACK_IS_OWNER) ? quorum->copies : quorum->primary_copies;
-    return greatest(quorum->primary_read_quorum, primary_copies) - primary_copies;
+    return greatest(quorum->primary_read_quorum, quorum->primary_copies) - quorum->primary_copies;
 }
 
 bool quorum_has_read(const struct quorum *quorum) {
@@ -181,39 +197,6 @@ struct outstanding quorum_outstanding(const struct quorum *quorum) {
     return outstanding;
 }
 
-/* ---- sibling reports ---- */
-
-/* Only the replicas that reads ask are sure to have every acknowledged write between them. */
-static bool report_counts(const struct quorum *quorum, const struct participant *participant) {
-    return quorum_is_replica(quorum, participant) && is_in(participant, PLACEMENT_READ);
-}
-
-void quorum_count_report(struct quorum *quorum, const struct participant *participant, bool is_in_sync) {
-    if (is_in_sync && report_counts(quorum, participant)) {
-        quorum->sibling_reports++;
-    }
-}
-
-/* Any N-W+1 replicas include one of the W that acknowledged an earlier write. */
-static uint32_t reports_needed(const struct quorum *quorum) {
-    const struct placement_quorum *read = &quorum->placements[PLACEMENT_READ];
-    return (uint32_t)(read->replica_count - read->write_quorum + 1);
-}
-
-/* The replicas that have reported, in sync or not. The coordinator knows its own siblings before its disk answers. */
-static uint32_t count_reported(const struct quorum *quorum) {
-    const struct participant *self = &quorum->participants[quorum->self];
-    bool self_is_pending = report_counts(quorum, self) && self->state == PARTICIPANT_ASKED;
-    return count_replicas(quorum, PLACEMENT_READ, PARTICIPANT_ANSWERED) + (self_is_pending ? 1 : 0);
-}
-
-/* Fewer reports do when fewer replicas are available. Once all N have reported, no sibling can be unknown, even if none
- * of them is in sync, as in a new cluster. */
-static bool lacks_reports(const struct quorum *quorum) {
-    return quorum->sibling_reports < least(reports_needed(quorum), count_available(quorum, PLACEMENT_READ)) &&
-           count_reported(quorum) < quorum->placements[PLACEMENT_READ].replica_count;
-}
-
 /* ---- writes ---- */
 
 static bool has_copy(const struct participant *participant, bool counts_pending) {
@@ -249,7 +232,7 @@ static bool has_written(const struct quorum *quorum, enum placement_kind kind) {
         return true;
     }
     uint32_t copies = count_written(quorum, kind, false);
-    uint32_t primary_copies = MUTANT(FALLBACK_IS_OWNER) ? copies : count_replicas(quorum, kind, PARTICIPANT_ANSWERED);
+    uint32_t primary_copies = count_replicas(quorum, kind, PARTICIPANT_ANSWERED);
     return copies >= placement->write_quorum && primary_copies >= placement->primary_write_quorum &&
            !awaits_replicas(quorum, kind);
 }
@@ -268,43 +251,9 @@ static bool may_yet_succeed(const struct quorum *quorum) {
     return may_yet_write(quorum, PLACEMENT_READ) && may_yet_write(quorum, PLACEMENT_OTHER);
 }
 
-enum quorum_verdict quorum_judge_write(const struct quorum *quorum, enum sibling_check check) {
-    if (check != SIBLINGS_IGNORED && lacks_reports(quorum)) {
-        if (count_reported(quorum) < count_available(quorum, PLACEMENT_READ) && may_yet_succeed(quorum)) {
-            return QUORUM_PENDING;
-        }
-        /* A strict quorum promises that the write replaced all earlier ones, and too few replicas can confirm that. */
-        if (quorum_is_strict_for_writes(quorum)) {
-            return QUORUM_IN_DOUBT;
-        }
-    }
-    if (check == SIBLINGS_REPORTED && !MUTANT(SKIP_SECOND_ROUND)) {
-        return QUORUM_RETRY;
-    }
+enum quorum_verdict quorum_judge_write(const struct quorum *quorum) {
     if (has_written(quorum, PLACEMENT_READ) && has_written(quorum, PLACEMENT_OTHER)) {
         return QUORUM_SUCCEEDED;
     }
     return may_yet_succeed(quorum) ? QUORUM_PENDING : QUORUM_IN_DOUBT;
-}
-
-enum quorum_verdict quorum_judge_proposal(const struct quorum *quorum) {
-    if (quorum_has_read(quorum)) {
-        return QUORUM_SUCCEEDED;
-    }
-    enum quorum_verdict verdict = QUORUM_RETRY;
-    for (uint32_t i = 0; i < quorum->replica_count; i++) {
-        const struct participant *replica = &quorum->participants[i];
-        if (i == quorum->self || replica->has_rejected) {
-            continue;
-        }
-        if (replica->state == PARTICIPANT_ASKED) {
-            return QUORUM_PENDING;
-        }
-        verdict = QUORUM_IN_DOUBT;
-    }
-    return verdict;
-}
-
-uint32_t quorum_answers_awaited(const struct quorum *quorum) {
-    return greatest(quorum->placements[PLACEMENT_READ].write_quorum, reports_needed(quorum)) - 1U;
 }

@@ -40,7 +40,6 @@ struct participant {
     bool is_late;         /* it fell silent after it was asked */
     bool is_fetching;     /* read: it was asked for its object with all value bytes */
     bool awaits_fetch;    /* read: it sent an outline, and another participant is being asked for the bytes */
-    bool has_rejected;    /* write: it has certainly not stored the write */
     struct digest digest; /* read: of its object */
     struct instant asked;
     uint32_t took_us;
@@ -63,9 +62,24 @@ struct quorum {
     uint8_t primary_copies;   /* copies that count towards PR */
     uint8_t preferred_copies; /* from replicas in sync; at least R, and 0 outside a read */
     bool is_overdue;
-    uint8_t sibling_reports;                           /* replicas that are in sync and have reported their siblings */
     struct participant participants[PARTICIPANTS_MAX]; /* last, because only the first `count` are initialised */
 };
+
+static inline uint8_t operation_read_quorum(const struct operation *operation, const struct keyspace *keyspace) {
+    return operation->read_quorum != 0 ? operation->read_quorum : keyspace->read_quorum;
+}
+
+static inline uint8_t operation_write_quorum(const struct operation *operation, const struct keyspace *keyspace) {
+    return operation->write_quorum != 0 ? operation->write_quorum : keyspace->write_quorum;
+}
+
+/* Whether it is right whatever the key holds: a SET without a condition, or a transaction of such writes. */
+static inline bool operation_may_skip_read(const struct operation *operation) {
+    enum { CONDITIONS = OPERATION_IF_ABSENT | OPERATION_IF_PRESENT | OPERATION_RETURN_OLD | OPERATION_KEEP_EXPIRY };
+    return (operation->flags & OPERATION_MAY_SKIP_READ) != 0 ||
+           (operation->kind == OPERATION_PUT && (operation->flags & (CONDITIONS | OPERATION_LINEARIZABLE)) == 0 &&
+            operation_reads_first(operation));
+}
 
 /* Sets N, R, W, PR and PW. The operation may change the keyspace's R and W, but can only raise its PR and PW.
  * For a linearizable key they are all majorities. */
@@ -122,14 +136,10 @@ struct outstanding quorum_outstanding(const struct quorum *quorum);
 
 /* ---- writes ---- */
 
-/* The first round of a write that replaces every value asks the replicas to report siblings (second_round.h). */
-enum sibling_check { SIBLINGS_IGNORED, SIBLINGS_NONE_REPORTED, SIBLINGS_REPORTED };
-
 enum quorum_verdict {
     QUORUM_PENDING,
     QUORUM_SUCCEEDED,
     QUORUM_IN_DOUBT,
-    QUORUM_RETRY, /* a write needs a second round; a proposal was rejected by every replica */
 };
 
 /* Whether a SET promises to replace every earlier write of its key. */
@@ -138,12 +148,6 @@ static inline bool quorum_is_strict_for_writes(const struct quorum *quorum) {
     return read->primary_write_quorum >= read->write_quorum;
 }
 
-/* Counts a participant's report of its siblings, which may be that it has none. */
-void quorum_count_report(struct quorum *quorum, const struct participant *participant, bool is_in_sync);
-enum quorum_verdict quorum_judge_write(const struct quorum *quorum, enum sibling_check check);
-/* For an optimistic write, whose answers are counted with quorum_count_copy() (optimistic.h). */
-enum quorum_verdict quorum_judge_proposal(const struct quorum *quorum);
-/* How many other replicas a write waits for when nothing fails: enough for W copies and N-W+1 reports. */
-uint32_t quorum_answers_awaited(const struct quorum *quorum);
+enum quorum_verdict quorum_judge_write(const struct quorum *quorum);
 
 #endif

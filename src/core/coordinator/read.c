@@ -4,13 +4,12 @@
 #include "coordinator/batch.h"
 #include "apply/apply_collection.h"
 #include "apply/field_read.h"
-#include "coordinator/commit_waits.h"
+#include "coordinator/key_lock.h"
 #include "coordinator/lifecycle.h"
 #include "coordinator/lifetimes.h"
 #include "coordinator/locks.h"
 #include "coordinator/long_reads.h"
 #include "coordinator/participants.h"
-#include "coordinator/second_round.h"
 #include "coordinator/request_events.h"
 #include "links/progress.h"
 #include "queues/held_replies.h"
@@ -26,7 +25,6 @@
 #include "replica/key_version.h"
 #include "replica/sync/missed_writes.h"
 #include "replica/unsynced_batches.h"
-#include "coordinator/attached_copy.h"
 
 enum { OWN_OBJECT_BYTES_MAX = 1024, RECONNECT_POLL_MS = 20 };
 
@@ -52,36 +50,33 @@ static bool ask(struct shard *shard, struct request *request, struct participant
     return true;
 }
 
-/* If this node fails, the write's origin finishes it without a second round, so the read must see all earlier writes.
- */
-static bool replaces_second_round(const struct request *request) {
-    return attempt_exists(&request->operation.attempt) && second_round_is_possible(request);
-}
-
 /* A leader knows for itself whether it is current, and a client that is about to block has just read the key. */
 static uint8_t preferred_copies(const struct shard *shard, const struct request *request) {
     const struct quorum *quorum = &request->quorum;
-    if (request_is_linearizable(request) || operation_is(&request->operation, TRAIT_SLEEPS)) {
+    if (request_needs_leader(request) || operation_is(&request->operation, TRAIT_SLEEPS)) {
         return quorum->read_quorum;
     }
     const uint8_t overlapping = missed_writes_overlap(request->keyspace, quorum->replica_count);
-    return quorum->read_quorum < overlapping &&
-                   (replaces_second_round(request) || missed_writes_are_possible(shard, request->partition))
+    return quorum->read_quorum < overlapping && missed_writes_are_possible(shard, request->partition)
                ? overlapping
                : quorum->read_quorum;
+}
+
+/* Whether the leader's own copy is enough. An eventual key can also have sloppy writes, which a replica misses only
+ * while it is out of touch. A client that names a quorum wants that many copies compared and repaired. */
+static bool reads_alone(const struct shard *shard, const struct request *request) {
+    const struct operation *operation = &request->operation;
+    return request_needs_leader(request) && leader_is_current(shard, request->partition) &&
+           (request_is_linearizable(request) ||
+            (operation->read_quorum <= 1 && operation->primary_read_quorum <= 1 &&
+             !missed_writes_are_possible(shard, request->partition) && request_replica_is_in_sync(shard, request)));
 }
 
 static bool is_widened(const struct request *request) {
     return request->quorum.preferred_copies > request->quorum.read_quorum;
 }
 
-static bool must_hear_from(const struct shard *shard, const struct request *request,
-                           const struct participant *participant) {
-    return operation_is_read(&request->operation) && request->quorum.read_quorum > 1 &&
-           commit_waits_need(shard, request->ring, request->partition, participant->member);
-}
-
-/* The key's coordinator, or else the fastest reachable replica that was not asked yet, or NULL. Equally fast ones take
+/* The fastest reachable replica that was not asked yet, or NULL. Equally fast ones take
  * turns. */
 static struct participant *best_idle_replica(const struct shard *shard, struct request *request) {
     struct quorum *quorum = &request->quorum;
@@ -91,9 +86,6 @@ static struct participant *best_idle_replica(const struct shard *shard, struct r
         struct participant *replica = &quorum->participants[(request->id + offset) % quorum->replica_count];
         if (replica->state != PARTICIPANT_IDLE || !participant_is_reachable(shard, request, replica)) {
             continue;
-        }
-        if (must_hear_from(shard, request, replica)) {
-            return replica;
         }
         uint64_t latency = read_latency_class(&shard->peers[replica->member.value]);
         if (is_widened(request) && missed_writes_may_be_at(shard, request->partition, replica->member)) {
@@ -147,6 +139,9 @@ static bool ask_one_more(struct shard *shard, struct request *request) {
 
 /* For each replica that cannot answer, asks the fallback that most likely holds its hints. */
 static void ask_fallbacks(struct shard *shard, struct request *request) {
+    if (request_needs_leader(request) && request->quorum.read_quorum <= majority_of(request->quorum.replica_count)) {
+        return;
+    }
     for (uint32_t i = 0; i < request->quorum.count; i++) {
         const struct participant *participant = &request->quorum.participants[i];
         bool cannot_answer =
@@ -170,9 +165,7 @@ static void schedule_hedge(struct shard *shard, struct request *request) {
     uint64_t slowest = HEDGE_DELAY_MS_MIN * NS_PER_MS;
     for (uint32_t i = 0; i < quorum->count; i++) {
         if (quorum->participants[i].state == PARTICIPANT_ASKED && i != quorum->self) {
-            uint64_t latency = must_hear_from(shard, request, &quorum->participants[i])
-                                   ? commit_wait_end_of(shard, request).ns - shard_now(shard).ns
-                                   : peer_of(shard, quorum->participants[i].member)->latency_p95_ns;
+            uint64_t latency = peer_of(shard, quorum->participants[i].member)->latency_p95_ns;
             slowest = latency > slowest ? latency : slowest;
         }
     }
@@ -295,7 +288,7 @@ static void answer_read(struct shard *shard, struct request *request, const stru
         request_events_keep_miss(shard, request, copy->record.object_bytes);
     }
     if (request->operation.kind == OPERATION_READ && result.outcome == OUTCOME_DONE && result.reason == REASON_NONE &&
-        (request->read.is_held || commit_waits_key_is_held(shard, request->operation.key))) {
+        key_lock_is_of_transaction(shard, request->operation.key)) {
         result.reason = REASON_HELD;
     }
     result.unchanged_us = change_times_age_us(shard->change_times, request->operation.key, shard_now(shard));
@@ -321,12 +314,13 @@ static bool rely_on_copy(struct shard *shard, struct request *request, const str
 }
 
 static void use_merged_copy(struct shard *shard, struct request *request, struct copy *copy) {
-    if (request_is_linearizable(request) && !rely_on_copy(shard, request, copy)) {
+    if (request_needs_leader(request) && !rely_on_copy(shard, request, copy)) {
         return;
     }
     if (operation_is_read(&request->operation)) {
         answer_read(shard, request, copy);
-    } else if (request_has(request, OPERATION_MAY_SKIP_READ) && !participants_suffice_to_write(shard, request)) {
+    } else if (request_has(request, OPERATION_MAY_SKIP_READ) && !request_needs_leader(request) &&
+               !participants_suffice_to_write(shard, request)) {
         request_finish_with(shard, request, OUTCOME_NOREPLICAS, ""); /* at once, as for a plain SET */
     } else if (request->operation.kind == OPERATION_LOCK) {
         lifetimes_prepare_lock(shard, request, copy);
@@ -342,8 +336,8 @@ static bool may_write_unread(struct shard *shard, const struct request *request)
     if (request_is_linearizable(request)) {
         return false;
     }
-    if (request_has(request, OPERATION_MAY_SKIP_READ)) {
-        return true;
+    if (operation_may_skip_read(&request->operation)) {
+        return request->operation.kind != OPERATION_PUT || !quorum_is_strict_for_writes(&request->quorum);
     }
     if (operation_is(&request->operation, TRAIT_COMMAND)) {
         const struct type_command *command = type_command_find(type_arguments_name(request->operation.value));
@@ -354,8 +348,7 @@ static bool may_write_unread(struct shard *shard, const struct request *request)
     }
     const uint32_t del = OPERATION_TOMBSTONE | OPERATION_IF_PRESENT;
     const uint32_t needs_key = OPERATION_GIVES_WAY | OPERATION_RETURN_OLD;
-    return request->write.round == 0 && (request->operation.flags & (del | needs_key)) == del &&
-           request->operation.ttl_conditions == 0;
+    return (request->operation.flags & (del | needs_key)) == del && request->operation.ttl_conditions == 0;
 }
 
 static void end_phase(struct shard *shard, struct request *request);
@@ -365,7 +358,7 @@ static void give_up(struct shard *shard, struct request *request) {
     timers_cancel(&shard->timers, &request->hedge.timer);
     if (may_write_unread(shard, request)) {
         request_trace(shard, request, (struct trace_record){.kind = TRACE_UNREAD});
-        if (request_has(request, OPERATION_MAY_SKIP_READ)) {
+        if (operation_may_skip_read(&request->operation)) {
             end_phase(shard, request);
             return;
         }
@@ -420,22 +413,6 @@ static void refuse_unreadable(struct shard *shard, struct request *request) {
                            VIEW("IOERR this node cannot read its copy of the key"));
 }
 
-/* A commit has ended if the key's coordinator has answered with the same copy. */
-static bool may_show_unfinished_commit(struct shard *shard, const struct request *request, const struct copy *copy) {
-    if ((uses_kept_object(request) && copy->object.collection == NULL) || !commit_waits_was_overtaken(shard, request)) {
-        return false;
-    }
-    const struct digest digest = replica_digest(shard, copy->record.object_bytes);
-    for (uint32_t i = 0; i < request->quorum.replica_count; i++) {
-        const struct participant *replica = &request->quorum.participants[i];
-        if (i != request->quorum.self && replica->state == PARTICIPANT_ANSWERED &&
-            must_hear_from(shard, request, replica) && digest_equal(replica->digest, digest)) {
-            return false;
-        }
-    }
-    return true;
-}
-
 static void end_phase(struct shard *shard, struct request *request) {
     struct copy copy;
     enum storage_status status = load_merged(shard, request, &copy);
@@ -458,14 +435,9 @@ static void end_phase(struct shard *shard, struct request *request) {
         read_begin(shard, request); /* the answers were merged into a record that may be gone */
         return;
     }
-    if (may_show_unfinished_commit(shard, request, &copy)) {
-        request->read.was_overtaken = true;
-        request->state = REQUEST_QUEUED;
-        request_queue_again(shard, request);
-        return;
-    }
     const uint32_t holders = 1 + repair_stale_replicas(shard, request, copy.record.object_bytes);
-    if (status == STORAGE_FOUND && holders < request->quorum.placements[PLACEMENT_READ].write_quorum) {
+    if (status == STORAGE_FOUND && holders < request->quorum.placements[PLACEMENT_READ].write_quorum &&
+        !reads_alone(shard, request)) {
         note_sole_holder(shard, request);
     }
     if (shard->has_prefix_watchers) {
@@ -474,9 +446,9 @@ static void end_phase(struct shard *shard, struct request *request) {
     use_merged_copy(shard, request, &copy);
 }
 
-/* A coordinator that is catching up asks every replica, and so does the second round of an EXPIRE. */
+/* A coordinator that is catching up asks every replica. */
 static bool asks_all(const struct shard *shard, const struct request *request) {
-    return request->write.round > 0 || !request_replica_is_in_sync(shard, request);
+    return !request_replica_is_in_sync(shard, request);
 }
 
 static bool is_over(const struct request *request, bool wants_all) {
@@ -523,7 +495,7 @@ static void advance(struct shard *shard, struct request *request) {
     }
     /* An addition or a DEL is refused too: its reply would be wrong, and it would miss what another region has. */
     if (informed_is_withheld(shard, request->partition) &&
-        (!request_has(request, OPERATION_MAY_SKIP_READ) || quorum_is_strict_for_writes(quorum))) {
+        (!operation_may_skip_read(&request->operation) || quorum_is_strict_for_writes(quorum))) {
         request_fail_withheld(shard, request);
         return;
     }
@@ -570,21 +542,28 @@ static void count_own_copy_while_catching_up(struct shard *shard, struct request
     }
 }
 
-static void count_attached_copy(struct shard *shard, struct request *request) {
-    const struct digest *copy = attached_copy_of(shard, request);
-    struct participant *sender =
-        copy != NULL ? quorum_find(&request->quorum, request->origin.source.lane->peer->member) : NULL;
-    if (sender != NULL && digest_equal(*copy, request->read.own_digest)) {
-        sender->asked = shard_now(shard);
-        sender->digest = *copy;
-        participant_mark_answered(shard, sender);
-        quorum_count_copy(&request->quorum, sender, true);
-    }
+/* A plain SET needs the versions of a large value that it replaces, but not its bytes. */
+static bool load_head(struct shard *shard, const struct request *request, struct copy *ret_head) {
+    const struct operation *operation = &request->operation;
+    return operation->kind == OPERATION_PUT &&
+           (operation->flags & ~(uint32_t)OPERATION_ALLOWS_OOM) == (OPERATION_PLAIN | OPERATION_NEEDS_LEADER) &&
+           request->write.mode != WRITE_SHARED && request->quorum.read_quorum == 1 &&
+           request->quorum.primary_read_quorum == 1 && reads_alone(shard, request) && !shard->has_prefix_watchers &&
+           replica_load_head(shard, request->partition, operation->key, ret_head) &&
+           !lifetimes_must_check(shard, request, ret_head->record.object_bytes);
 }
 
 static void read_own_copy(struct shard *shard, struct request *request) {
     struct participant *self = quorum_self(&request->quorum);
     struct view object;
+    struct copy head;
+    if (load_head(shard, request, &head)) {
+        participant_mark_answered(shard, self);
+        quorum_count_copy(&request->quorum, self, true);
+        request->read.own = OWN_COPY_PRESENT;
+        use_merged_copy(shard, request, &head);
+        return;
+    }
     enum storage_status status = load_encoded(shard, request, &object);
     if (status == STORAGE_PENDING) {
         request_await_disk(shard, request, WAIT_DISK);
@@ -609,9 +588,6 @@ static void read_own_copy(struct shard *shard, struct request *request) {
     } else if (request->read.own == OWN_COPY_PRESENT || is_in_sync) {
         quorum_count_copy(&request->quorum, self, is_in_sync);
     }
-    if (shard->coordinator->arriving != NULL) {
-        count_attached_copy(shard, request);
-    }
     advance(shard, request);
 }
 
@@ -622,6 +598,19 @@ static void read_own_copy_and_ask(struct shard *shard, struct request *request) 
     request = request_find(shard, id);
     if (request != NULL && request->state == REQUEST_READING) {
         schedule_hedge(shard, request);
+    }
+}
+
+/* Without a leader, only replicas that are in sync may decide a lock, a number or an item. Hints could be old. */
+static void choose_copies(struct shard *shard, struct request *request) {
+    struct quorum *quorum = &request->quorum;
+    if (reads_alone(shard, request)) {
+        quorum->read_quorum = quorum->primary_read_quorum = 1;
+    } else if (request_needs_leader(request)) {
+        request_set_ring(request, request->ring); /* an earlier read may have needed only this copy */
+    } else if (operation_is_sloppy(&request->operation) && operation_writes_key(&request->operation) &&
+               request->operation.kind != OPERATION_EXPIRE && !may_write_unread(shard, request)) {
+        quorum->primary_read_quorum = quorum->read_quorum;
     }
 }
 
@@ -637,10 +626,7 @@ void read_begin(struct shard *shard, struct request *request) {
     read->own = OWN_COPY_LOADING;
     read->has_merged = false;
     read->is_overdue = false;
-    if (request_is_linearizable(request) && leader_is_current(shard, request->partition)) {
-        request->quorum.read_quorum = 1;
-        request->quorum.primary_read_quorum = 1;
-    }
+    choose_copies(shard, request);
     participants_begin_read(shard, request);
     request->quorum.preferred_copies = preferred_copies(shard, request);
     quorum_self(&request->quorum)->state = PARTICIPANT_ASKED;
@@ -674,9 +660,6 @@ void read_on_hedge(struct shard *shard, struct request *request) {
         schedule_hedge(shard, request);
     } else if (!is_free) {
         timers_schedule(&shard->timers, &request->hedge.timer, free_hedge_time(request));
-    } else if (is_widened(request) && replaces_second_round(request) && !quorum_has_read(&request->quorum)) {
-        /* All replicas are slow, so the last answer will follow the first one closely. */
-        timers_schedule(&shard->timers, &request->hedge.timer, instant_after_ms(shard_now(shard), HEARTBEAT_MS));
     } else if (!is_widened(request) || !operation_is_read(&request->operation)) {
         request->quorum.is_overdue = true; /* a widened read waits until its deadline, unless a write must follow */
     }
@@ -863,7 +846,6 @@ static enum take_outcome take_answer(struct shard *shard, struct request *reques
             quorum_count_copy(&request->quorum, participant, true);
         }
         break;
-    case ANSWER_COUNTED:
     case ANSWER_DEFERRED:
     case ANSWER_STORED:
     case ANSWER_REFUSED:
@@ -887,10 +869,6 @@ void read_on_answer(struct shard *shard, const struct source *source, struct vie
     if (participant == NULL || request->state != REQUEST_READING || participant->state != PARTICIPANT_ASKED) {
         return;
     }
-    if (answer.is_delegated) { /* the key may be in the middle of a commit, so it belongs to no snapshot */
-        change_times_note(shard->change_times, request->operation.key, shard_clock(shard));
-    }
-    request->read.is_held |= answer.is_held;
     bool has_object = answer.status == ANSWER_OBJECT || answer.status == ANSWER_OUTLINE;
     if (has_object && !floor_leaves_bytes(shard, request->operation.key, answer.object)) {
         answer.status = ANSWER_ABSENT; /* it was read before a flush */
@@ -901,14 +879,10 @@ void read_on_answer(struct shard *shard, const struct source *source, struct vie
     /* A replica that is out of memory or disk space discards what a catch-up fetches, so waiting would not help. */
     bool stays_behind = is_behind && !request_writes_hint(shard, request) && !load_takes_put(shard);
     const bool cannot_merge = outcome == TAKE_REFUSED && shard->has_failed_store && is_widened(request);
-    if (cannot_merge || (is_behind && (stays_behind || catch_ups_are_slow(shard, request->operation.key)))) {
-        if (request_is_linearizable(request)) {
-            leader_step_aside(shard, request->partition); /* the end of the term routes the request again */
-            return;
-        }
-        if (shard->up.intercept_lagging(shard, request, peer->member)) {
-            return;
-        }
+    if (request_needs_leader(request) &&
+        (cannot_merge || (is_behind && (stays_behind || catch_ups_are_slow(shard, request->operation.key))))) {
+        leader_step_aside(shard, request->partition); /* the end of the term routes the request again */
+        return;
     }
     if (stays_behind) {
         participant->state = PARTICIPANT_FAILED;

@@ -127,12 +127,16 @@ static bool is_coordinated_by_key(const struct shard *shard, const struct operat
                keyspace_of_key(shard->options.keyspaces, operation->key)->regions.home[0] != '\0';
     }
     return operation_is_read(operation) || operation->kind == OPERATION_MERGE || operation_writes_key(operation) ||
-           (operation->kind == OPERATION_ASK_LEADER && operation->ask_leader.is_of_key);
+           (operation->kind == OPERATION_ASK_LEADER && operation->ask_leader.region_bit != 0);
 }
 
 struct ring *region_choose(const struct shard *shard, const struct operation *operation) {
     if (!shipping_is_on(shard) || !is_coordinated_by_key(shard, operation)) {
         return shard->ring;
+    }
+    if (operation->kind == OPERATION_ASK_LEADER) {
+        const struct region region = {(uint8_t)__builtin_ctz(operation->ask_leader.region_bit)};
+        return region.value < ring_region_count(shard->ring) ? region_ring(shard, region) : shard->ring;
     }
     if (key_is_regional(operation->key)) {
         struct region region;

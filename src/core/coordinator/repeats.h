@@ -5,7 +5,7 @@
 #ifndef GRAMME_CORE_COORDINATOR_REPEATS_H
 #define GRAMME_CORE_COORDINATOR_REPEATS_H
 
-#include "consensus/leader.h"
+#include "coordinator/request.h"
 
 /* Whether the partition's leader may apply the attempt, because no other copy can have had an effect. */
 bool repeats_admit(const struct shard *shard, struct partition partition, const struct attempt *attempt);
@@ -13,12 +13,12 @@ bool repeats_admit(const struct shard *shard, struct partition partition, const 
 bool repeats_may_be_answered(const struct shard *shard, struct partition partition, const struct attempt *attempt);
 /* The result of an attempt that is not admitted, and has no receipt. */
 struct result repeats_refusal(const struct leader *leader, const struct attempt *attempt);
+/* The receipts of the request's batch. They are valid until the next call. */
+struct view repeats_receipts(struct shard *shard, const struct request *request, bool has_replies);
 /* Appends a receipt for an attempt that has written nothing. */
 void repeats_log_reply(struct shard *shard, struct leader *leader, const struct attempt *attempt,
                        const struct result *result);
 /* Takes the body of a committed receipt, and publishes what it has. The result borrows from the body. */
 struct result repeats_replay(struct shard *shard, struct view bytes);
-/* The first coordinator may have published the events and messages too, but losing them would be worse. */
-void repeats_publish(struct shard *shard, const struct receipt_body *body);
 
 #endif

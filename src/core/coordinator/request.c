@@ -1,8 +1,7 @@
 #include "coordinator/request.h"
 
 #include "consensus/expiry_time.h"
-#include "failover/attempts.h"
-#include "failover/witnessing.h"
+#include "coordinator/attempts.h"
 #include "links/progress.h"
 #include "replica/cache/cache_usage.h"
 #include "replica/label.h"
@@ -44,8 +43,8 @@ uint64_t request_limit_ms(const struct shard *shard, const struct request *reque
 }
 
 struct wall_time request_wall(const struct shard *shard, const struct request *request) {
-    return request_is_linearizable(request) ? expiry_time_now(shard, leader_find(shard, request->partition))
-                                            : shard_wall(shard);
+    return request_needs_leader(request) ? expiry_time_now(shard, leader_find(shard, request->partition))
+                                         : shard_wall(shard);
 }
 
 void request_set_ring(struct request *request, struct ring *ring) {
@@ -85,7 +84,7 @@ bool request_is_setting(const struct shard *shard, struct view key) {
     const struct list_node *node = *cache_writes_near(shard, key) > 0 ? list_first(active) : NULL;
     for (; node != NULL; node = list_next(active, node)) {
         const struct request *request = CONTAINER_OF(node, struct request, active);
-        if (request->write.round > 0 && writes_unlocked(request) && view_equal(request->operation.key, key)) {
+        if (request->write.is_sent && writes_unlocked(request) && view_equal(request->operation.key, key)) {
             return true;
         }
     }
@@ -133,9 +132,6 @@ void request_free(struct shard *shard, struct request *request) {
     if (request->read.task != NULL) {
         long_task_cancel_read(request->read.task);
     }
-    if (request->write.witnessing != NULL) {
-        witnessing_cancel(shard, request->write.witnessing);
-    }
     if (request->agreement.attempt != NULL) {
         attempt_close(shard, request->agreement.attempt);
     }
@@ -159,10 +155,7 @@ void request_free(struct shard *shard, struct request *request) {
     coordinator->large_bytes -= request->large_bytes;
     blob_give(&shard->blobs, &request->read.own_object);
     blob_give(&shard->blobs, &request->write.computed);
-    blob_give(&shard->blobs, &request->write.siblings);
-    blob_give(&shard->blobs, &request->write.reported);
     blob_give(&shard->blobs, &request->write.whole);
-    blob_give(&shard->blobs, &request->write.removed_item);
     blob_give(&shard->blobs, &request->reply.object);
     blob_give(&shard->blobs, &request->reply.context);
     if (request->events.records.size > 0) {
@@ -219,7 +212,7 @@ void request_trace(struct shard *shard, const struct request *request, struct tr
 }
 
 void request_rely_on(struct shard *shard, const struct request *request, const struct object *object) {
-    if (request_is_linearizable(request)) {
+    if (request_needs_leader(request) && request->keyspace->durability == DURABILITY_SYNC) {
         struct leader *leader = leader_find(shard, request->partition);
         expiry_time_rely_on(shard, leader, object, expiry_time_now(shard, leader));
     }

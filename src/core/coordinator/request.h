@@ -1,39 +1,26 @@
 /* A request is one operation on one key at its coordinator. It has a deadline, and ends with exactly one answer.
  *
- * Every write takes the same path: read (read.h), apply (batch.h), commit (commit.h).
+ * Every write is read (read.h), applied (batch.h) and then committed in one of two ways.
  *
  *     QUEUED --> THROTTLED or DEFERRED (only under load)
  *        |             |
  *        +------<------+
  *        |
- *        +--> READING --+--> a read is answered               a long one is COMPUTING first (long_reads.h)
- *        |      ^       +--> LOCKING --> LOCKED ---+        for a transaction (locks.h)
- *        |      |       |                          |
- *        |      |       v                          |
- *        +------|--> APPLYING <--------------------+        a plain SET and an optimistic write skip READING
- *               |       |
- *               |       +--> nothing to write: answered
- *               |       +--> PROPOSED --+                   a forwarded or optimistic write (proposals.h)
- *               |       |       |       |
- *               +-------|-------+       | accepted
- *               |       v   rejected    |
- *               +-- COMMITTING <--------+
- *        EXPIRE's     |    ^
- *        second round +----+ SET's second round (second_round.h)
- *                     |
- *                     +--> W nodes have the write: answered
- *
- * A request that is QUEUED or READING may also be forwarded to a replica that is ahead of this one (delegation.h).
- *
- * A request on a linearizable key is AGREEING or CONFIRMING in place of COMMITTING (agreement.h).
+ *        +--> READING --+--> a read is answered       a long one is COMPUTING first (long_reads.h)
+ *        |              +--> LOCKING --> LOCKED       for a transaction (locks.h)
+ *        |              v
+ *        +---------> APPLYING                         a sloppy GRAMME.PUT skips READING
+ *                       |
+ *                       +--> nothing to write: answered, at a leader after CONFIRMING
+ *                       +--> AGREEING --a majority has the log's entry--> answered (agreement.h)
+ *                       +--> COMMITTING --W nodes have the sloppy write--> answered (commit.h)
  *
  * Within a state, a request may also wait for something local, such as the disk. `wait` says for what.
  *
  * Invariants:
- * - Until a request is PROPOSED or COMMITTING its `round` is 0, and a failure means that nothing was written. After
- *   that, the only failure is INDOUBT.
- * - A write is sent only if W nodes are reachable, and PW of them are replicas.
- * - DONE means that W distinct nodes have made the last round durable.
+ * - Until a write is sent, a failure means that nothing was written. After that, the only failure is INDOUBT.
+ * - A sloppy write is sent only if W nodes are reachable, and PW of them are replicas.
+ * - It is DONE when W distinct nodes have made it durable.
  * - Requests that read a key before they write it run in their order of arrival (key_lock.h).
  * - A request keeps the ring that it began with. */
 #ifndef GRAMME_CORE_COORDINATOR_REQUEST_H
@@ -51,16 +38,14 @@
 enum { LARGE_VALUE_BYTES = 1024 * 1024 };
 
 enum request_state {
-    REQUEST_QUEUED,    /* behind the holder of its key's lock, or for a handover */
+    REQUEST_QUEUED,    /* behind the holder of its key's lock */
     REQUEST_THROTTLED, /* its value is large, and too many large values are being written */
     REQUEST_DEFERRED,  /* this step has used up its memory (shared/load.h) */
     REQUEST_READING,
     REQUEST_COMPUTING, /* the reply to a long read (long_reads.h) */
     REQUEST_LOCKING,   /* it has read, but cannot grant the lock yet */
     REQUEST_LOCKED,
-    REQUEST_BARRIER, /* it holds its key's lock, and waits for that lock at the key's delegate (delegation.h) */
     REQUEST_APPLYING,
-    REQUEST_PROPOSED,
     REQUEST_COMMITTING,
     REQUEST_AGREEING,
     REQUEST_CONFIRMING,
@@ -75,9 +60,8 @@ enum request_wait {
 
 enum write_mode {
     WRITE_ALONE,
-    WRITE_SHARED,     /* requests that are queued for the key are written with it */
-    WRITE_OPTIMISTIC, /* it has not read, and the replicas will compare their copies instead */
-    WRITE_UNREAD,     /* its read failed, and it is a write that is correct without one */
+    WRITE_SHARED, /* requests that are queued for the key are written with it */
+    WRITE_UNREAD, /* its read failed, and it is a write that is correct without one */
 };
 
 /* A write of very many elements is applied by a long task (long_writes.h). */
@@ -99,8 +83,6 @@ struct request_read {
     struct digest own_digest;
     struct blob own_object; /* a GET keeps a small copy, which is cheaper than loading it again */
     bool has_merged;        /* another node's object was merged into this node's copy */
-    bool was_overtaken;     /* by a commit, so it has begun again */
-    bool is_held;           /* at a replica that has answered (commit_waits.h) */
     uint8_t primary_copies; /* that the quorum had when the read ended */
     bool is_overdue;        /* the hedging timer has fired */
     uint8_t failed_tasks;   /* long_reads.h */
@@ -119,31 +101,19 @@ static inline bool local_actor_equal(const struct local_actor *a, const struct l
     return a->run == b->run && a->actor == b->actor && a->n == b->n;
 }
 
-/* See early_reply.h. */
-enum early_reply { EARLY_REPLY_NONE, EARLY_REPLY_OFFERED, EARLY_REPLY_ALLOWED, EARLY_REPLY_DONE };
-
 struct request_write {
     enum write_mode mode;
     enum write_length length;
-    enum early_reply early_reply;
     struct instant task_began;
     uint32_t task_ms; /* how long its tasks have taken; `begun` has moved on by as much */
-    uint32_t round;   /* how often the write was sent: 0, 1 or 2 */
+    bool is_sent;     /* to the replicas, or in an entry of the log */
     struct request_version version;
-    struct dot dot;           /* of the latest round; zero if that made none */
-    uint32_t later_additions; /* dots of the same actor since then that replaced no value */
-    uint32_t arrivals;        /* how many blocked clients to wake */
-    struct list followers;    /* the other requests of its batch */
-    struct blob computed;     /* the new value, if the operation did not bring it */
-    struct blob siblings;     /* the encoded join of the contexts that replicas reported */
-    struct blob reported;     /* likewise, of the dot sets of their collection parts */
-    struct blob whole;        /* what any node can merge, if the replicas got less or the key has a collection part */
-    struct blob removed_item; /* a list item whose lease ends when the write succeeds */
-    struct witnessing *witnessing; /* while it waits for a witness */
-    uint64_t base_fingerprint;     /* PROPOSED: of the collection part that it was applied to */
-    bool is_witnessed;             /* its attempt can no longer be void */
-    bool delays_unlocked_write;    /* which has met its proposal, and waits with WAIT_TIMESTAMP */
-    bool trusts_own_copy;          /* optimistic.h */
+    struct dot dot;            /* zero if the write made none */
+    uint32_t arrivals;         /* how many blocked clients to wake */
+    struct list followers;     /* the other requests of its batch */
+    struct blob computed;      /* the new value, if the operation did not bring it */
+    struct blob whole;         /* what any node can merge, if the replicas got less or the key has a collection part */
+    uint64_t base_fingerprint; /* of the collection part that it was applied to */
     struct write_receipts receipts;
     struct wall_time renewal_deadline; /* shared/renewals.h */
     bool has_no_op;                    /* no_ops.h */
@@ -157,15 +127,12 @@ struct request_lock {
     bool is_merged;            /* this node's copy has the transaction's delta */
     uint64_t visit;            /* the last commit step that has named it */
     bool was_renewed;          /* long_locks.h */
-    uint64_t breaks;           /* the count when its read began (handover/lock_breaks.h) */
 };
 
 /* What a request knows about the evictions of its key (lifetimes.h). */
 struct request_lifetime {
     struct hybrid_time horizon; /* the greatest that another replica has reported */
-    bool must_pin;              /* a replica has reported that its copy is pinned */
-    bool is_unpinned;           /* the object of the latest round */
-    bool was_evicted;           /* this node has evicted the value of the first round */
+    bool is_unpinned;           /* the object that was written */
 };
 
 /* What the request will answer if its write succeeds. */
@@ -182,7 +149,7 @@ struct request_events {
     bool follow_expiry; /* the write replaces a key that had expired */
 };
 
-/* How far a request on a linearizable key is. */
+/* How far a request at a leader is. */
 enum agreement_phase {
     AGREEMENT_NONE,     /* its answer needs no confirmation, because it has not looked at the key */
     AGREEMENT_STARTED,  /* its answer must be confirmed */
@@ -199,6 +166,8 @@ struct request_agreement {
     size_t bytes;                 /* of that change */
     struct blob result;           /* CONFIRMING: encoded */
     bool has_receipt;             /* CONFIRMING: `result` is the body of an earlier copy's receipt instead */
+    bool awaits_copies;           /* its entry is merged here, and W nodes must have it (extra_copies.h) */
+    bool needs_no_lock;           /* it only waits for W nodes */
     bool is_part;                 /* see agreement_hold_for_transaction() */
 };
 
@@ -226,9 +195,8 @@ struct request {
     uint32_t losses;              /* the replica's count of losses when the request or its read began */
     bool holds_key;
     bool was_queued;
-    bool awaits_handover; /* admission.h */
-    bool has_yielded;     /* to woken clients, and lost its place in the queue (queues/woken_clients.h) */
-    size_t large_bytes;   /* its share of coordinator.large_bytes */
+    bool has_yielded;   /* to woken clients, and lost its place in the queue (queues/woken_clients.h) */
+    size_t large_bytes; /* its share of coordinator.large_bytes */
 
     struct request_read read;
     struct request_write write;
@@ -247,7 +215,7 @@ struct request *request_new(struct shard *shard, const struct operation *operati
 void request_free(struct shard *shard, struct request *request);
 /* NULL if the request has ended. */
 struct request *request_find(const struct shard *shard, uint64_t id);
-/* False if no request is writing its key without the key's lock, as a plain SET does. */
+/* False if no request is writing its key without the key's lock, as a sloppy GRAMME.PUT does. */
 bool request_may_meet_unlocked_write(const struct shard *shard, const struct request *request);
 /* Whether such a write of a cache's key is in progress. */
 bool request_is_setting(const struct shard *shard, struct view key);
@@ -267,9 +235,10 @@ void request_set_ring(struct request *request, struct ring *ring);
 enum { WIRE_ATTEMPT_SHIFT = 2, WIRE_ID_SHIFT = 6 };
 enum { READ_ATTEMPTS_TOLD_APART = 1 << (WIRE_ID_SHIFT - WIRE_ATTEMPT_SHIFT) };
 
-/* The id in messages includes the read attempt and the round, so that an answer to an earlier one is ignored. */
+/* The id in messages includes the read attempt and the phase, so that an answer to an earlier one is ignored. */
 static inline uint64_t request_wire_id(const struct request *request) {
-    return request->id << WIRE_ID_SHIFT | (uint64_t)request->read.attempt << WIRE_ATTEMPT_SHIFT | request->write.round;
+    return request->id << WIRE_ID_SHIFT | (uint64_t)request->read.attempt << WIRE_ATTEMPT_SHIFT |
+           (request->write.is_sent ? 1 : 0);
 }
 struct request *request_find_by_wire_id(const struct shard *shard, uint64_t wire_id);
 
@@ -282,6 +251,10 @@ static inline bool request_is_linearizable(const struct request *request) {
     return operation_is_linearizable(&request->operation);
 }
 
+static inline bool request_needs_leader(const struct request *request) {
+    return operation_needs_leader(&request->operation);
+}
+
 /* The time by which the request judges what has expired. */
 struct wall_time request_wall(const struct shard *shard, const struct request *request);
 
@@ -290,12 +263,7 @@ static inline bool request_reads_before_writing(const struct request *request) {
 }
 
 static inline bool request_is_writing(const struct request *request) {
-    return request->state == REQUEST_APPLYING || request->state == REQUEST_PROPOSED ||
-           request->state == REQUEST_COMMITTING;
-}
-
-static inline bool request_awaits_acknowledgements(const struct request *request) {
-    return request->state == REQUEST_PROPOSED || request->state == REQUEST_COMMITTING;
+    return request->state == REQUEST_APPLYING || request->state == REQUEST_COMMITTING;
 }
 
 static inline struct result request_kept_reply(const struct request *request) {

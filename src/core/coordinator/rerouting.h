@@ -22,12 +22,12 @@ bool rerouting_renew(const struct shard *shard, struct operation *operation, str
 /* Whether an operation that has not failed may wait for another deadline. It then has the limits of a retried one. */
 bool rerouting_allows_waiting(const struct shard *shard, struct operation *operation, const struct origin *origin,
                               struct instant began);
-/* A retried operation must end by rerouting_end(), like any request (links/progress.h). Its tries and inquiries end a
- * deadline earlier, at rerouting_limit(), which leaves time to merge a found write. Other operations have no limits. */
+/* A retried operation must end by rerouting_end(), like any request (links/progress.h). Its tries end a
+ * deadline earlier, at rerouting_limit(), which leaves time for the last one. Other operations have no limits. */
 struct instant rerouting_limit(const struct shard *shard, const struct operation *operation);
 struct instant rerouting_end(const struct shard *shard, const struct operation *operation);
 /* That last deadline also covers the round trip to another region. Returns the part of the round trip that it does not
- * cover, which leaves less time for tries and inquiries. */
+ * cover, which leaves less time for tries. */
 uint32_t rerouting_excess_distance_ms(const struct shard *shard, uint32_t distance_ms);
 /* The round trips between regions that a try in `region` takes, as far as the time limit of a request permits. */
 uint32_t rerouting_distance_ms(const struct shard *shard, const struct operation *operation, struct region region,

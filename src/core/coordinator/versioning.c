@@ -36,12 +36,7 @@ void versioning_forget_retired(struct shard *shard, struct view key, uint64_t ac
     }
 }
 
-/* The dots of a proposal that is still under way are not in the key's record either. */
 static bool is_retired(const struct shard *shard, const struct request *request, uint64_t actor) {
-    const struct request *holder = key_lock_holder(shard, request->operation.key);
-    if (holder != NULL && holder->state == REQUEST_PROPOSED && holder->write.version.after.actor == actor) {
-        return true;
-    }
     for (struct map_node *node = first_retired(shard, request->operation.key); node != NULL; node = map_next(node)) {
         if (CONTAINER_OF(node, struct retired_actor, node)->actor == actor) {
             return true;
@@ -146,7 +141,7 @@ static bool next_timestamp(struct shard *shard, const struct request *request, c
     uint64_t latest = max_u64(object_greatest_time(&copy->object).value, past.value);
     latest = max_u64(latest, copy->object.lifetime.after.value);
     latest = max_u64(latest, flushed);
-    if (request_is_linearizable(request)) {
+    if (request_needs_leader(request)) {
         latest = max_u64(latest, expiry_time_floor(&leader_log(leader_find(shard, request->partition))->head).value);
     }
     const struct hybrid_time above = {latest + 1};
@@ -158,7 +153,7 @@ static bool next_timestamp(struct shard *shard, const struct request *request, c
 }
 
 static bool awaits_eviction(struct shard *shard, const struct request *request) {
-    return shard->cache_index->has_budgets && request->write.round == 0 && !operation_evicts(&request->operation) &&
+    return shard->cache_index->has_budgets && !request->write.is_sent && !operation_evicts(&request->operation) &&
            cache_index_delays(shard, request->operation.key);
 }
 
@@ -168,8 +163,11 @@ bool versioning_assign(struct shard *shard, struct request *request, const struc
     const struct context *past = effect != NULL ? &effect->past : &no_past;
     struct request_version *version = &request->write.version;
     bool increments = effect == NULL || effect_increments(effect);
+    /* A flush between an entry and its merge would leave a gap in the collection's history at every replica. */
+    const bool may_leave_gap = request_needs_leader(request) && copy->object.collection != NULL;
     /* A transaction waits for a flush when it commits, not when it locks. */
-    bool awaits_flush = increments && request->operation.kind != OPERATION_LOCK && flush_is_asked(shard);
+    bool awaits_flush =
+        (increments || may_leave_gap) && request->operation.kind != OPERATION_LOCK && flush_is_asked(shard);
     if (awaits_flush || awaits_eviction(shard, request) || !label_is_learnt(shard) ||
         !next_timestamp(shard, request, copy, past->greatest, &version->stamp.time)) {
         request_await_timestamp(shard, request);
@@ -188,18 +186,6 @@ bool versioning_assign(struct shard *shard, struct request *request, const struc
 }
 
 /* ---- committing ---- */
-
-/* Under last-write-wins, a SET between its two rounds takes a later dot of its actor as proof that it was overwritten
- * (second_round.c). It must not count dots that replace no value. */
-static void count_additions(struct shard *shard, const struct request *addition, uint64_t actor, uint32_t dots) {
-    struct list *active = &shard->coordinator->active;
-    LIST_FOR_EACH (struct request, request, active, active) {
-        if (request->write.round > 0 && request->write.dot.actor == actor &&
-            view_equal(request->operation.key, addition->operation.key)) {
-            request->write.later_additions += dots;
-        }
-    }
-}
 
 static bool continues_sum(const struct copy *copy, const struct effect *effect, uint64_t actor) {
     if (effect != NULL && effect->kind == EFFECT_INCREMENT) {
@@ -222,10 +208,6 @@ void versioning_commit(struct shard *shard, struct request *request, struct copy
     }
     if (continues_sum(copy, effect, first.actor)) {
         flush_sum_carried(shard, last);
-    }
-    bool replaces = effect != NULL && effect->kind == EFFECT_VALUE && !request_has(request, OPERATION_GIVES_WAY);
-    if (!replaces && draft->rule == CONFLICT_LWW && request_may_meet_unlocked_write(shard, request)) {
-        count_additions(shard, request, first.actor, dots);
     }
     version->after.n = draft->stamp.dot.n - 1;
     copy->record.local = version->after;

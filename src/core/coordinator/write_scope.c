@@ -128,23 +128,30 @@ static bool ship_copy(struct shard *shard, const struct request *request, struct
 
 /* The reply to a pop must reach a node that has forwarded it before that node gives up. */
 static uint64_t hold_limit_ms(const struct shard *shard, const struct request *request, bool is_pop) {
-    return write_scope_delay_ms(shard, &request->operation) +
-           (is_pop ? request_left_ms(shard, request, request->operation.deadline_ms) / 2
-                   : progress_pace_ms(request->bytes.size) + shard->options.deadline_ms);
+    const struct operation *operation = &request->operation;
+    const uint32_t deadline_ms =
+        operation->kind == OPERATION_MERGE ? operation->deadline_ms : shard->options.deadline_ms;
+    return write_scope_delay_ms(shard, operation) + (is_pop
+                                                         ? request_left_ms(shard, request, operation->deadline_ms) / 2
+                                                         : progress_pace_ms(request->bytes.size) + deadline_ms);
 }
 
 /* The wait for receipts is part of the request, and so of its time limit. A forwarded request has only the rest of its
  * deadline, so the node that forwarded it keeps the limit. */
-static struct instant end_of_hold(const struct shard *shard, const struct request *request, bool is_pop) {
+struct instant write_scope_limit(const struct shard *shard, const struct request *request) {
     uint64_t limit_ns = request->write.task_ms == 0 ? rerouting_end(shard, &request->operation).ns : UINT64_MAX;
     if (request->origin.kind != ORIGIN_MESSAGE) {
         limit_ns = min_u64(limit_ns, instant_after_ms(request->begun, request_limit_ms(shard, request)).ns);
     }
     const struct instant first_try =
         request->operation.first_try.ns != 0 ? request->operation.first_try : request->begun;
-    limit_ns = max_u64(limit_ns, instant_after_ms(first_try, shard->options.deadline_ms + DISTANCE_LIMIT_MIN_MS).ns);
     return (struct instant){
-        min_u64(instant_after_ms(shard_now(shard), hold_limit_ms(shard, request, is_pop)).ns, limit_ns)};
+        max_u64(limit_ns, instant_after_ms(first_try, shard->options.deadline_ms + DISTANCE_LIMIT_MIN_MS).ns)};
+}
+
+static struct instant end_of_hold(const struct shard *shard, const struct request *request, bool is_pop) {
+    return (struct instant){min_u64(instant_after_ms(shard_now(shard), hold_limit_ms(shard, request, is_pop)).ns,
+                                    write_scope_limit(shard, request).ns)};
 }
 
 void write_scope_hold(struct shard *shard, const struct request *request, const struct result *result) {

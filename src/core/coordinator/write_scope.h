@@ -44,5 +44,7 @@ uint32_t write_scope_delay_ms(const struct shard *shard, const struct operation 
  * ships the key's copy first. */
 void write_scope_hold(struct shard *shard, const struct request *request, const struct result *result);
 void write_scope_on_receipt(struct shard *shard, uint64_t put, struct region region, uint32_t copies);
+/* When the request stops waiting for further copies of its write, at the latest. */
+struct instant write_scope_limit(const struct shard *shard, const struct request *request);
 
 #endif

@@ -4,7 +4,7 @@
 #include "coordinator/region_choice.h"
 #include "routing/relay.h"
 #include "routing/router.h"
-#include "handover/router_choice.h"
+#include "coordinator/router_choice.h"
 #include "orset/header.h"
 #include "shared/shard_state.h"
 #include "version/object_codec.h"

@@ -121,7 +121,6 @@ void impairment_forget(struct shard *shard, struct peer *peer) {
     if (peer->impaired_until.ns != 0) {
         peer->impaired_until.ns = 0;
         shard_trace_peer(shard, TRACE_RECOVERED, peer->member, NULL);
-        shard->up.impairment_changed(shard);
     }
 }
 
@@ -155,7 +154,6 @@ static void mark_impaired(struct shard *shard, struct peer *peer, uint32_t lasts
     }
     if (is_news) {
         shard_trace_peer(shard, TRACE_IMPAIRED, peer->member, symptom);
-        shard->up.impairment_changed(shard);
     }
 }
 

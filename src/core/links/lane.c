@@ -180,7 +180,6 @@ uint32_t lanes_reachable_members(const struct shard *shard) {
 void lanes_note_return(struct shard *shard) {
     if (lanes_reachable_members(shard) == (shard->is_leaving ? 0 : 1)) {
         shard->linked_by = instant_after_ms(shard_now(shard), RELINK_MS);
-        shard->up.returned(shard);
     }
 }
 
@@ -549,7 +548,7 @@ static void peer_look_for(struct shard *shard, struct peer *peer) {
     }
     if (peer->knock_backoff_ms == 0) {
         peer->knock_backoff_ms = KNOCK_LEAST_MS;
-        /* After a start, writes wait for the connections (handover/claims.h). */
+        /* After a start, elections wait for the connections. */
         peer->knock_at = instant_after_ms(now, peer->run == 0 ? 0 : KNOCK_LEAST_MS);
     }
     if (peer->knock == NULL && now.ns >= peer->knock_at.ns && !shard->is_rolled_back) {

@@ -163,7 +163,6 @@ struct link {
     bool has_later;                      /* output that may wait, and of which the driver was not told */
     uint64_t run;                        /* of the process at the other end, from its HELLO */
     uint16_t version;                    /* of the protocol: the latest that both ends speak; 0 before its HELLO */
-    uint64_t rejected_proposal;          /* the greatest id of an optimistic write that this end has rejected */
     uint32_t pings_open;                 /* sent, and not answered by a pong */
     struct instant probed;               /* when the ping was sent that the next pong answers; 0: that is not known */
     struct instant pong_due_since;       /* the later of the first open ping and the last pong; 0: no ping is open */

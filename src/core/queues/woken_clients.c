@@ -107,9 +107,9 @@ bool woken_clients_exist(const struct shard *shard, struct view name) {
     return find_key(shard, name) != NULL;
 }
 
-/* The steps of woken clients have FOR_MOVE. Plain SETs and delegated operations must keep their order. */
+/* The steps of woken clients have FOR_MOVE. */
 static bool may_wait(const struct shard *shard, const struct operation *operation) {
-    if ((operation->flags & (OPERATION_FOR_MOVE | OPERATION_DELEGATED)) != 0) {
+    if ((operation->flags & OPERATION_FOR_MOVE) != 0) {
         return false;
     }
     if (!woken_clients_are_alone(shard) || !operation_is_read(operation)) {

@@ -6,7 +6,7 @@
  * after WOKEN_MS_MAX.
  *
  * With `ordering strict`, a blocking pop has the key to itself, so that nobody sees an item that Redis would have given
- * away. Reads and additions wait too, clients are woken one by one, and a leased item counts as a woken client. */
+ * away. Reads and additions wait too, and clients are woken one by one. */
 #ifndef GRAMME_CORE_QUEUES_WOKEN_CLIENTS_H
 #define GRAMME_CORE_QUEUES_WOKEN_CLIENTS_H
 
@@ -16,8 +16,8 @@
 #include "shared/origin.h"
 
 enum { WOKEN_MS_MAX = 250 };
-/* These are no client's id. */
-enum { WAITER_DONE = -1, WAITER_OF_LEASE = -2 };
+/* No client has this id. */
+enum { WAITER_DONE = -1 };
 
 /* The key has no woken client any more, and `silent` of them have not reported. Takes the requests that have waited,
  * and empties the list. */

@@ -108,7 +108,7 @@ bool shipping_hand_off(struct shard *shard, struct partition partition, struct r
     return to->is_active && sync_schedule_hand_off(shard, to, partition);
 }
 
-void shipping_tick(struct shard *shard, struct instant oldest_proposal, bool all_know_ring) {
+void shipping_tick(struct shard *shard, struct instant oldest_entry, bool all_know_ring) {
     if (!shipping_is_on(shard)) {
         return;
     }
@@ -120,7 +120,7 @@ void shipping_tick(struct shard *shard, struct instant oldest_proposal, bool all
     shipped_operations_tick(shard, &shard->shipping->operations);
     syncs_tick(shard);
     sync_schedule_tick(shard, all_know_ring);
-    unshipped_report(shard, oldest_proposal);
+    unshipped_report(shard, oldest_entry);
 }
 
 void shipping_peer_lost(struct shard *shard, struct member_index member) {
@@ -144,12 +144,6 @@ void shipping_partition_lost(struct shard *shard, struct partition partition) {
     for (struct destination *to = NULL; (to = next_destination(shard, to)) != NULL;) {
         unshipped_data_lost(shard, to, partition);
         refill_source_forget(to, partition);
-    }
-}
-
-void shipping_proposal_failed(struct shard *shard, struct partition partition, struct instant since) {
-    for (struct destination *to = NULL; (to = next_destination(shard, to)) != NULL;) {
-        unshipped_hand_over(shard, to, partition, since);
     }
 }
 

@@ -55,12 +55,10 @@ void shipping_figures(const struct shard *shard, const struct figure_list *list)
 void shipping_release(struct shard *shard);
 /* At the start, and whenever the ring has changed. */
 void shipping_adopt(struct shard *shard);
-/* `oldest_proposal` is when the oldest optimistic write began that other replicas may have stored, or 0. */
-void shipping_tick(struct shard *shard, struct instant oldest_proposal, bool all_know_ring);
+/* `oldest_entry` is when the oldest log entry began that is not shipped yet, or 0. */
+void shipping_tick(struct shard *shard, struct instant oldest_entry, bool all_know_ring);
 void shipping_peer_lost(struct shard *shard, struct member_index member);
 void shipping_partition_lost(struct shard *shard, struct partition partition);
-/* An optimistic write has ended in doubt. Only other replicas can have stored it, so they must ship it. */
-void shipping_proposal_failed(struct shard *shard, struct partition partition, struct instant since);
 void shipping_receive(struct shard *shard, const struct source *source, uint8_t kind, struct view body);
 void shipping_on_put_answer(struct shard *shard, struct member_index from, uint64_t request, enum answer_status status);
 

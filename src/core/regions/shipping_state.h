@@ -21,10 +21,6 @@ struct destination {
     struct instant recounted_until;
 };
 
-static inline bool destination_is_recounting(const struct destination *to) {
-    return to->unshipped.oldest.ns != 0 && to->unshipped.oldest.ns <= to->recount_began.ns;
-}
-
 struct shipping {
     struct destination destinations[LIMIT_REGIONS];
     struct inbox *inbox; /* opaque, because the sending modules have no use for it */

@@ -164,14 +164,9 @@ static bool needs_all_targets(const struct shard *shard, const struct sync *sync
            (sync->plan.purpose == SYNC_FOR_MARK && ring_region_state(shard->ring, sync->to->region) == REGION_FILLING);
 }
 
-static uint32_t targets_wanted(const struct shard *shard, const struct sync *sync) {
-    if (sync->plan.purpose == SYNC_FOR_ROUTINE) {
-        return 1;
-    }
-    bool wants_all = needs_all_targets(shard, sync) || destination_is_recounting(sync->to);
-    const uint32_t majority = sync->plan.targets.current / 2 + 1;
-    const uint32_t for_reads = unshipped_copies_for_reads(shard, sync->plan.targets.current);
-    return wants_all ? sync->plan.targets.current : for_reads > majority ? for_reads : majority;
+/* Any replica may lead, and then reads only its own copy. */
+static uint32_t targets_wanted(const struct sync *sync) {
+    return sync->plan.purpose == SYNC_FOR_ROUTINE ? 1 : sync->plan.targets.current;
 }
 
 static uint32_t copies_at_targets(const struct sync *sync) {
@@ -186,7 +181,7 @@ static void note_target_done(struct sync *sync) {
  * different targets, and both would ship the partition. */
 static void visit_next_target(struct shard *shard, struct sync *sync) {
     const bool needs_all = needs_all_targets(shard, sync);
-    while (copies_at_targets(sync) < targets_wanted(shard, sync) && sync->next_target < sync->plan.targets.count &&
+    while (copies_at_targets(sync) < targets_wanted(sync) && sync->next_target < sync->plan.targets.count &&
            (!needs_all || sync->targets_done == (1U << sync->next_target) - 1)) {
         sync->target = sync->plan.targets.members[sync->next_target++];
         sync->state = COMPARING;

@@ -52,21 +52,14 @@ void unshipped_mark_puts(struct shard *shard, struct destination *to, struct vie
     }
 }
 
-uint32_t unshipped_copies_for_reads(const struct shard *shard, uint32_t replicas) {
-    const struct keyspace_table *table = shard->options.keyspaces;
-    uint32_t read_quorum = replicas;
-    for (size_t i = 0; i < table->count; i++) {
-        read_quorum = table->keyspaces[i].read_quorum < read_quorum ? table->keyspaces[i].read_quorum : read_quorum;
-    }
-    return replicas - read_quorum + 1;
-}
-
+/* An impaired replica is left out, because it does not lead. */
 static uint32_t reachable_replicas(const struct shard *shard, const struct destination *to,
                                    struct partition partition) {
     const struct region_replicas replicas = ring_region_replicas(shard->ring, to->region, partition);
     uint32_t reachable = 0;
     for (uint32_t i = 0; i < replicas.count; i++) {
-        reachable |= peer_is_reachable(shard, replicas.members[i], partition) ? 1U << i : 0;
+        const struct member_index member = replicas.members[i];
+        reachable |= peer_is_reachable(shard, member, partition) && !peer_is_impaired(shard, member) ? 1U << i : 0;
     }
     return reachable;
 }
@@ -75,7 +68,7 @@ bool unshipped_accept_copies(struct shard *shard, struct destination *to, struct
                              struct instant since) {
     struct unshipped_partition *marks = &to->unshipped.partitions[partition.value];
     const struct region_replicas replicas = ring_region_replicas(shard->ring, to->region, partition);
-    if (copies >= unshipped_copies_for_reads(shard, replicas.current)) {
+    if (copies >= replicas.current) { /* any replica may lead, and then reads only its own copy */
         return true;
     }
     const uint32_t reachable = reachable_replicas(shard, to, partition);
@@ -164,13 +157,13 @@ static struct instant before(struct instant instant, uint64_t ns) {
     return ns < instant.ns ? (struct instant){instant.ns - ns} : unknown;
 }
 
-void unshipped_report(struct shard *shard, struct instant oldest_proposal) {
+void unshipped_report(struct shard *shard, struct instant oldest_entry) {
     struct message_unshipped report = {.sent = shard_now(shard)};
     if (next_destination(shard, NULL) == NULL) {
         return;
     }
     for (struct destination *to = NULL; (to = next_destination(shard, to)) != NULL;) {
-        struct instant since = earliest(destination_unshipped_since(to), oldest_proposal);
+        struct instant since = earliest(destination_unshipped_since(to), oldest_entry);
         report.age_ns[to->region.value] = age_of(shard, since);
     }
     LIST_FOR_EACH (struct lane, lane, all, &shard->lanes) {

@@ -60,8 +60,6 @@ void unshipped_hand_over(struct shard *shard, struct destination *to, struct par
 /* Makes the other replicas responsible too for the partition's unshipped writes. */
 void unshipped_data_lost(struct shard *shard, struct destination *to, struct partition partition);
 
-/* N-R+1, for the smallest R of any keyspace. */
-uint32_t unshipped_copies_for_reads(const struct shard *shard, uint32_t replicas);
 /* The partition's writes from `since` on have that many copies. Returns false if they do not count as shipped. */
 bool unshipped_accept_copies(struct shard *shard, struct destination *to, struct partition partition, uint32_t copies,
                              struct instant since);
@@ -73,7 +71,7 @@ void unshipped_settle(struct unshipped *unshipped, struct partition partition, b
 struct instant unshipped_since(const struct unshipped *unshipped, struct partition partition);
 
 void unshipped_tick(struct shard *shard, struct destination *to);
-void unshipped_report(struct shard *shard, struct instant oldest_proposal);
+void unshipped_report(struct shard *shard, struct instant oldest_entry);
 void unshipped_receive(struct shard *shard, struct lane *from, struct view body);
 
 #endif

@@ -175,7 +175,7 @@ enum expired_vote expired_copy_vote(struct shard *shard, const struct expired_ke
     }
     if ((status == STORAGE_FOUND && ttl_hash_of(shard, &copy.object) != expired->ttl_hash &&
          (keyspace_is_linearizable(keyspace) || !has_only_ended_ttls(shard, expired, &copy.object, ret_ttl_stamp))) ||
-        shard->up.is_proposing(shard, expired->key) || has_redo_record(shard, expired->key)) {
+        shard->up.log_writes_key(shard, expired->key) || has_redo_record(shard, expired->key)) {
         return EXPIRED_OBJECTS;
     }
     if (may_hide_writes(shard, expired->partition) || status == STORAGE_ERROR || shard->is_rolled_back) {
@@ -214,14 +214,14 @@ enum storage_status expired_copy_free(struct shard *shard, const struct expired_
     }
     if ((expired->ttl_hash != 0 && ttl_hash_of(shard, &copy.object) != expired->ttl_hash) ||
         expired_copy_history(shard, expired, &copy.object).first_write.ms < quiet_since.ms ||
-        shard->up.is_proposing(shard, expired->key)) {
+        shard->up.log_writes_key(shard, expired->key)) {
         return STORAGE_ABSENT;
     }
     struct object freed;
     if (object_free_expired(&copy.object, expired->until, &shard->scratch, &freed)) {
         replica_trace_stored(shard, expired->key, &freed, true);
         const bool has_failed =
-            replica_write(shard, expired->partition, expired->key, &copy, &freed, 0, 0) == STORAGE_ERROR;
+            replica_write(shard, expired->partition, expired->key, &copy, &freed, 0) == STORAGE_ERROR;
         return has_failed ? STORAGE_ERROR : STORAGE_FOUND;
     }
     const struct wall_time cutoff = collection_cutoff(shard, &copy.object, expired->until);

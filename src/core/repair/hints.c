@@ -159,7 +159,7 @@ static void strike_off(struct shard *shard, const struct hint_delivery *delivery
     hint_owners_remove(&copy->hint_for, ring_member(shard->ring, delivery->owner)->id);
     shard->hints->delivered++;
     if (copy->hint_for.count > 0) {
-        replica_write(shard, delivery->partition, key, copy, &copy->object, 0, 0);
+        replica_write(shard, delivery->partition, key, copy, &copy->object, 0);
         return;
     }
     replica_forget_parsed(shard, key);
@@ -180,7 +180,7 @@ static void move_to_next_epoch(struct shard *shard, const struct hint_delivery *
     struct object moved = copy->object;
     moved.mark++;
     ENSURE(moved.mark <= shard->label->now);
-    replica_write(shard, delivery->partition, blob_view(&delivery->key), copy, &moved, 0, 0);
+    replica_write(shard, delivery->partition, blob_view(&delivery->key), copy, &moved, 0);
 }
 
 /* The owner's answer, once this node's own copy is at hand. */

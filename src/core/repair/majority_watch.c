@@ -19,10 +19,11 @@ static struct majority_watch *watch_of(const struct shard *shard) {
 
 enum home { HOME_HERE, HOME_ELSEWHERE };
 
-static bool has_linearizable_keys(const struct shard *shard, enum home home) {
+static bool has_leaders_at(const struct shard *shard, enum home home) {
     const struct keyspace_table *table = shard->options.keyspaces;
     for (const struct keyspace *keyspace = table->keyspaces; keyspace < table->keyspaces + table->count; keyspace++) {
-        if (keyspace_is_linearizable(keyspace) && leaders_are_local(shard, keyspace) == (home == HOME_HERE)) {
+        const bool is_here = !keyspace_is_linearizable(keyspace) || leaders_are_local(shard, keyspace);
+        if (is_here == (home == HOME_HERE)) {
             return true;
         }
     }
@@ -63,7 +64,7 @@ void majority_watch_adopt(struct shard *shard, struct ring *before, bool has_mis
         report_regions_gone(shard, before);
     }
     watch->is_idle = false;
-    const bool may_return = !has_missed_move && has_linearizable_keys(shard, HOME_ELSEWHERE);
+    const bool may_return = !has_missed_move && has_leaders_at(shard, HOME_ELSEWHERE);
     const enum loss_extent extent = may_return ? majorities_lost_since(shard, before) : LOSS_NONE;
     if (extent != LOSS_NONE) {
         watch->returned = extent > watch->returned ? extent : watch->returned;
@@ -130,7 +131,7 @@ static bool review_partition(struct shard *shard, struct partition partition) {
     }
     if (own->is_refilling) {
         own->has_lost_majority = false;
-        shard->recovery->has_untold_changes |= shard->has_leaders;
+        shard->recovery->has_untold_changes = true;
     }
     own->is_refilling = false;
     own->lost_peers = 0;
@@ -142,8 +143,9 @@ static void report_loss(struct shard *shard) {
     if (!roster_has_heard(shard) || (ring_member_count(shard->ring) == 1 && recovery_awaits_unknown_members(shard))) {
         return;
     }
-    const bool matters = has_linearizable_keys(shard, HOME_HERE);
-    if (matters && majorities_extent_in(shard, shard->ring, ring_home(shard->ring)) == LOSS_WITH_TABLES) {
+    const bool matters = has_leaders_at(shard, HOME_HERE);
+    if (matters && keyspace_table_has_linearizable(shard->options.keyspaces) &&
+        majorities_extent_in(shard, shard->ring, ring_home(shard->ring)) == LOSS_WITH_TABLES) {
         data_loss_majority_found_in(shard, &watch_of(shard)->unreported);
     } else if (matters) {
         data_loss_majority_found(shard, LOSS_SPARES_TABLES);
@@ -168,7 +170,7 @@ void majority_watch_review(struct shard *shard) {
         is_catching_up |= review_partition(shard, (struct partition){(uint16_t)i});
     }
     watch->is_idle = !is_catching_up;
-    data_loss_set_catching_up(shard, is_catching_up && shard->has_leaders);
+    data_loss_set_catching_up(shard, is_catching_up);
     if (table_losses_latest(&watch->unreported) != 0) {
         report_loss(shard);
     }

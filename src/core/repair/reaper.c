@@ -339,7 +339,7 @@ static bool forget_in_part(struct shard *shard, struct partition partition, stru
     if (shard_traces_keys(shard)) {
         shard_trace(shard, &(struct trace_record){.kind = TRACE_FORGOTTEN, .key = key, .object = &copy->object});
     }
-    return replica_write(shard, partition, key, &rewritten, &object, 0, 0) != STORAGE_ERROR;
+    return replica_write(shard, partition, key, &rewritten, &object, 0) != STORAGE_ERROR;
 }
 
 static void let_go(struct shard *shard, const struct message_proof *message, const struct proof_key *key,
@@ -356,7 +356,7 @@ static void let_go(struct shard *shard, const struct message_proof *message, con
     } else if (message->aim == PROOF_PRUNES) {
         bool is_done = replica_prune(shard, message->partition, key->key, copy, proof_entry(key->what));
         reaper->pruned += is_done ? 1 : 0;
-    } else if (message->aim == PROOF_REAPS && !shard->up.is_proposing(shard, key->key) &&
+    } else if (message->aim == PROOF_REAPS && !shard->up.log_writes_key(shard, key->key) &&
                replica_reap(shard, message->partition, key->key, copy)) {
         reaper->reaped++;
         due_purged(shard, message->partition, trees_place(shard, key->key), key->key, copy->was.is_key);

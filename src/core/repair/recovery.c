@@ -230,7 +230,7 @@ static void forget_peer_states(struct shard *shard, const struct lane *lane) {
 }
 
 static bool tells_refilling(const struct shard *shard) {
-    return shard->has_leaders && !shard->recovery->majorities.is_idle;
+    return !shard->recovery->majorities.is_idle;
 }
 
 static void tell_states(struct shard *shard, struct link *link) {

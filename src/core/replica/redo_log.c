@@ -3,7 +3,6 @@
 #include "base/mutant.h"
 #include "links/lane.h"
 #include "replica/label.h"
-#include "replica/unsynced_batches.h"
 #include "shared/shard_state.h"
 
 /* A transaction gets two deadlines to drop its record, and this long for each further piece. */
@@ -103,39 +102,6 @@ static void forget(struct shard *shard, struct kept_redo *record) {
     pool_give(&shard->redo_log->record_pool, record);
 }
 
-/* ---- withholding keys ---- */
-
-/* With a W above two, a record could stay undecided although its keys have enough replicas to be read. */
-bool redo_log_may_merge_early(const struct redo_piece *piece) {
-    enum { WRITE_QUORUM_MAX = 2 };
-    return piece->header.piece_count == 1 && piece->header.condition.dot.n == 0 &&
-           piece->header.write_quorum <= WRITE_QUORUM_MAX;
-}
-
-static void withhold_keys(struct shard *shard, struct kept_redo *record, struct view entries) {
-    struct reader reader = reader_of(entries);
-    struct view *keys = NULL;
-    uint32_t count = 0;
-    if (record->batch != 0) {
-        return;
-    }
-    for (struct redo_entry entry; redo_entry_read(&reader, &entry);) {
-        keys = arena_grow(&shard->scratch, keys, count, sizeof(*keys));
-        keys[count++] = entry.key;
-    }
-    record->batch = shard->next_request++;
-    record->due_if_awaited = instant_after_ms(shard_now(shard), AWAITED_PATIENCE_MS);
-    unsynced_batches_begin(shard, record->batch, keys, count);
-}
-
-void redo_log_decide(struct shard *shard, struct redo_id id) {
-    struct kept_redo *record = redo_log_find(shard, id);
-    if (record != NULL && record->batch != 0) {
-        unsynced_batches_end(shard, record->batch);
-        record->batch = 0;
-    }
-}
-
 /* ---- dropping ---- */
 
 /* The deletion needs no fsync. A record that returns after a crash is replayed, which changes nothing, and the
@@ -148,7 +114,6 @@ static void drop(struct shard *shard, struct kept_redo *record) {
                               storage_key(shard, record->id, i), durability, 0);
     }
     shard->redo_log->dropped_at = shard_now(shard);
-    redo_log_decide(shard, record->id);
     shard_trace_redo(shard, TRACE_REDO_DROPPED, record->id.run, record->id.number);
     forget(shard, record);
 }
@@ -191,9 +156,6 @@ static void store(struct shard *shard, const struct operation *operation, const 
     }
     struct kept_redo *record = keep(shard, piece, bytes, partition);
     record->sender = sender->lane != NULL ? sender->lane->peer->member : shard->self;
-    if (operation->redo.verb == REDO_WRITE) {
-        withhold_keys(shard, record, piece->entries);
-    }
     postpone(shard, record);
     shard->redo_log->stored_pieces++;
     enum outcome outcome = is_complete(record) ? OUTCOME_DONE : OUTCOME_UNCHANGED;
@@ -234,32 +196,17 @@ static void on_written(struct shard *shard, uint64_t id, bool is_durable) {
 
 /* ---- starting ---- */
 
-static bool has_own_key(const struct shard *shard, struct view entries) {
-    struct reader reader = reader_of(entries);
-    for (struct redo_entry entry; redo_entry_read(&reader, &entry);) {
-        if (is_own(shard, ring_partition_of_key(shard->ring, entry.key))) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* The number of shards may have changed. A shard can therefore find two copies of a record, or own keys that were
- * merged from a copy that now belongs to another shard. */
+/* The number of shards may have changed. A shard can therefore find two copies of a record. */
 static void load_piece(struct shard *shard, struct partition found_in, struct view bytes) {
     struct storage *storage = &shard->options.storage;
     struct redo_piece piece;
     if (!redo_piece_decode(bytes, &piece) || !fits_other_pieces(shard, &piece)) {
         return;
     }
-    const bool may_have_merged = redo_log_may_merge_early(&piece) && has_own_key(shard, piece.entries);
-    if (!may_have_merged && !is_own(shard, found_in)) {
+    if (!is_own(shard, found_in)) {
         return;
     }
     struct kept_redo *record = keep(shard, &piece, bytes, partition_for(shard, piece.header.id, found_in));
-    if (may_have_merged) {
-        withhold_keys(shard, record, piece.entries);
-    }
     if (is_own(shard, found_in) && found_in.value != record->partition.value) {
         (void)storage->remove(storage->self, STORAGE_HINTS, storage_redo_of(found_in),
                               storage_key(shard, record->id, piece.index), DURABILITY_INTERVAL, 0);
@@ -282,9 +229,7 @@ const struct redo_id *redo_log_take_due(struct shard *shard, size_t *ret_count) 
     struct redo_id *due = ARENA_ARRAY(&shard->scratch, struct redo_id, log->by_id.size);
     *ret_count = 0;
     LIST_FOR_EACH_SAFE (struct kept_redo, record, link, &log->records) {
-        const bool is_awaited =
-            record->due_if_awaited.ns <= shard_now(shard).ns && unsynced_batches_is_awaited(shard, record->batch);
-        if (record->due.ns > shard_now(shard).ns && !is_awaited) {
+        if (record->due.ns > shard_now(shard).ns) {
             continue;
         }
         if (is_complete(record)) {

@@ -37,8 +37,6 @@ struct kept_redo {
     struct blob pieces;         /* an array of `piece_count` struct blob */
     struct member_index sender; /* the last node that stored it here */
     struct instant due;
-    uint64_t batch; /* the unsynced batch that withholds its keys, or 0 */
-    struct instant due_if_awaited;
 };
 
 struct redo_log {
@@ -54,13 +52,9 @@ struct redo_log {
 void redo_log_init(struct shard *shard);
 void redo_log_release(struct shard *shard);
 
-/* Whether replicas may merge the record's deltas before W nodes have it. */
-bool redo_log_may_merge_early(const struct redo_piece *piece);
-/* Stores the piece of a REDO_STORE or a REDO_WRITE. The answer is UNCHANGED while its record lacks other pieces. */
+/* Stores the piece of a REDO_STORE. The answer is UNCHANGED while its record lacks other pieces. */
 void redo_log_store(struct shard *shard, const struct operation *operation, const struct redo_piece *piece,
                     const struct source *sender, const struct origin *origin);
-/* W nodes have the record, so its keys may leave this node. */
-void redo_log_decide(struct shard *shard, struct redo_id id);
 void redo_log_drop(struct shard *shard, struct redo_id id);
 /* Makes the records due that the member has stored here, if it is unreachable. */
 void redo_log_peer_lost(struct shard *shard, struct member_index member);

@@ -522,13 +522,11 @@ void waiting_write_free(struct shard *shard, struct waiting_write *waiting) {
 }
 
 enum storage_status replica_write(struct shard *shard, struct partition partition, struct view key,
-                                  const struct copy *copy, const struct object *object, uint64_t request,
-                                  uint32_t round) {
+                                  const struct copy *copy, const struct object *object, uint64_t request) {
     struct waiting_write *waiting = NULL;
     if (request != 0) {
         waiting = waiting_write_new(shard, request);
         waiting->is_own = true;
-        waiting->round = round;
     }
     enum storage_status status =
         replica_store(shard, partition, key, copy, object, replica_durability(shard, key), waiting);
@@ -619,7 +617,7 @@ bool replica_drop_flushed(struct shard *shard, enum storage_family family, struc
     copy.was = object_life(&copy.object);
     if (copy_is_left(shard, key, &copy)) {
         collection_work_found(shard, partition, key, &copy.object, false);
-        return !copy.is_flushed || replica_write(shard, partition, key, &copy, &copy.object, 0, 0) != STORAGE_ERROR;
+        return !copy.is_flushed || replica_write(shard, partition, key, &copy, &copy.object, 0) != STORAGE_ERROR;
     }
     struct tree_change change = {.before = trees_entry(shard, key, copy.stored), .was = copy.was};
     replica_forget_parsed(shard, key);
@@ -643,7 +641,7 @@ bool replica_prune(struct shard *shard, struct partition partition, struct view 
         shard_trace(shard,
                     &(struct trace_record){.kind = TRACE_PRUNED, .key = key, .dot = entry, .object = &copy->object});
     }
-    return replica_write(shard, partition, key, copy, &pruned, 0, 0) != STORAGE_ERROR;
+    return replica_write(shard, partition, key, copy, &pruned, 0) != STORAGE_ERROR;
 }
 
 bool replica_fold(struct shard *shard, struct partition partition, struct view key, const struct copy *copy,
@@ -653,7 +651,7 @@ bool replica_fold(struct shard *shard, struct partition partition, struct view k
         shard_trace(shard, &(struct trace_record){
                                .kind = TRACE_FOLDED, .key = key, .dot = fold->latest->dot, .object = &folded});
     }
-    return replica_write(shard, partition, key, copy, &folded, 0, 0) != STORAGE_ERROR;
+    return replica_write(shard, partition, key, copy, &folded, 0) != STORAGE_ERROR;
 }
 
 /* ---- for those who look ---- */

@@ -105,8 +105,7 @@ enum storage_family replica_family(const struct shard *shard, struct partition p
  * request that is not 0, coordinator_on_stored() follows once it is as durable as the keyspace asks, unless FOUND says
  * that it is so already. */
 enum storage_status replica_write(struct shard *shard, struct partition partition, struct view key,
-                                  const struct copy *copy, const struct object *object, uint64_t request,
-                                  uint32_t round);
+                                  const struct copy *copy, const struct object *object, uint64_t request);
 
 /* The encoded object that the last of these writes has written, as long as nothing else is written. */
 struct view replica_written(const struct shard *shard, struct partition partition);
@@ -173,10 +172,7 @@ struct waiting_write {
     bool is_proof;  /* `kept` is the whole answer, owed when it is durable */
     struct source source;
     uint64_t request;
-    uint64_t operation; /* the id under which this shard has forwarded the write, or 0 */
-    size_t bytes;       /* of the record */
-    uint32_t round;
-    bool informed;
+    size_t bytes; /* of the record */
     struct blob kept;
     uint32_t *tree_writes; /* the counter that includes this write, or NULL */
 };

@@ -24,8 +24,7 @@
 
 /* ---- others' puts ---- */
 
-static void answer_put(struct shard *shard, const struct source *source, uint64_t request, enum answer_status status,
-                       bool informed, struct view kept) {
+static void answer_put(struct shard *shard, const struct source *source, uint64_t request, enum answer_status status) {
     if (request == 0) {
         return; /* a repair: nobody waits for it */
     }
@@ -37,23 +36,20 @@ static void answer_put(struct shard *shard, const struct source *source, uint64_
         shard->up.absorbed(shard, request, status);
         return;
     }
-    struct buffer *output = source_output(shard, source, kept.size);
+    struct buffer *output = source_output(shard, source, 0);
     if (output != NULL) {
-        struct message_put_answer answer = {.request = request, .status = status, .informed = informed, .kept = kept};
+        struct message_put_answer answer = {.request = request, .status = status};
         message_encode_put_answer(output, &answer);
     }
 }
 
 static void answer_written(struct shard *shard, const struct waiting_write *waiting, bool is_durable) {
-    if (!is_durable || waiting->operation == 0 || !shard->up.count_own_copy(shard, waiting)) {
-        answer_put(shard, &waiting->source, waiting->request, is_durable ? ANSWER_STORED : ANSWER_FAILED,
-                   waiting->informed, blob_view(&waiting->kept));
-    }
+    answer_put(shard, &waiting->source, waiting->request, is_durable ? ANSWER_STORED : ANSWER_FAILED);
 }
 
 static void turn_down(struct shard *shard, const struct source *source, const struct message_put *put,
                       enum answer_status status) {
-    answer_put(shard, source, put->request, status, false, (struct view){0});
+    answer_put(shard, source, put->request, status);
 }
 
 static bool placement_holds(const struct shard *shard, struct view key, struct partition partition, uint64_t mark) {
@@ -82,54 +78,6 @@ static bool role_holds(const struct shard *shard, const struct message_put *put)
         break;
     }
     return false;
-}
-
-/* A later write than what came is here already, and covers all of it. Under `lww` an event may be missing because a
- * concurrent one won. */
-static bool is_superseded(const struct object *held, const struct object *incoming, enum conflict_rule rule) {
-    if (rule == CONFLICT_LWW) {
-        return false;
-    }
-    for (uint32_t index = 0; index < incoming->value_count; index++) {
-        struct dot dot = incoming->values[index].dot;
-        if (!context_contains(&held->context, dot) || object_find(held, dot) != NULL) {
-            return false;
-        }
-    }
-    return true;
-}
-
-/* A replica that keeps a value which the put does not cover tells all that it has seen of the key. Not when that value
- * followed the put: named, it would be replaced by the put's second stamp. It also reports a lifetime that the
- * coordinator does not know of. */
-static struct view kept_context(struct shard *shard, const struct message_put *put, const struct copy *copy,
-                                const struct collection_merge *merge, const struct object *incoming) {
-    enum conflict_rule rule = keyspace_of_key(shard->options.keyspaces, put->key)->conflict;
-    const struct object *merged = &merge->object;
-    struct lifetime lifetime = incoming->lifetime;
-    if (horizons_concern(shard->horizons, merged) || lifetime_is_set(lifetime)) {
-        lifetime = replica_lifetime_of(shard, put->partition, put->key, copy, merged);
-    }
-    bool reports_lifetime = lifetime.after.value > incoming->lifetime.after.value || lifetime_is_over(lifetime) ||
-                            lifetime_is_pinned(lifetime) != lifetime_is_pinned(incoming->lifetime);
-    if ((object_uncovered_count(merged, &incoming->context) == 0 && merge->kept.size == 0 && !reports_lifetime) ||
-        (incoming->value_count > 0 && is_superseded(&copy->object, incoming, rule))) {
-        return (struct view){0};
-    }
-    struct context whole = object_past(merged, &shard->scratch);
-    whole.greatest = object_greatest_time(merged);
-    buffer_clear(&shard->encoded);
-    context_encode(&shard->encoded, &whole);
-    if (reports_lifetime && (merge->kept.size == 0 || lifetime_is_over(lifetime))) {
-        dot_set_write(&shard->encoded, (struct dot_set){0});
-    } else {
-        buffer_append_view(&shard->encoded, merge->kept);
-    }
-    if (reports_lifetime) {
-        write_u64(&shard->encoded, lifetime.born.value);
-        write_u64(&shard->encoded, lifetime.after.value);
-    }
-    return arena_copy(&shard->scratch, buffer_view(&shard->encoded));
 }
 
 static bool put_is_acceptable(struct shard *shard, const struct message_put *put, struct object *ret_object) {
@@ -214,51 +162,18 @@ static void refresh_disk(struct shard *shard, struct partition partition) {
     trees_doubt(shard, partition);
 }
 
-static bool has_other_base(struct shard *shard, const struct message_put *put, const struct copy *copy) {
-    return (put->flags & PUT_CHANGE) != 0 &&
-           !digest_equal(put->before, replica_digest(shard, copy->record.object_bytes));
-}
-
-/* A proposal that arrives twice must get the same answer twice, or its coordinator could apply a stored command again.
- * The second merge can rewrite this replica's tree nodes, so only the state that replicas share shows whether it is
- * new. */
-static bool rejects_proposal(struct shard *shard, const struct source *source, const struct message_put *put,
-                             const struct copy *copy, const struct collection_merge *merge) {
-    const struct lane *lane = (put->flags & PUT_CHANGE) != 0 ? source->lane : NULL;
-    struct link *link = lane != NULL && lane->generation == source->generation ? lane->link : NULL;
-    const bool may_be_rejected_already = link != NULL && put->request <= link->rejected_proposal;
-    if (!merge->is_changed || (!may_be_rejected_already && !has_other_base(shard, put, copy))) {
-        return false;
-    }
-    struct buffer merged = {0};
-    object_encode(&merged, &merge->object);
-    const bool is_new =
-        !view_equal(object_bytes_shared(buffer_view(&merged)), object_bytes_shared(copy->record.object_bytes));
-    buffer_release(&merged);
-    if (is_new && link != NULL && !may_be_rejected_already) {
-        link->rejected_proposal = put->request;
-    }
-    return is_new;
-}
-
-/* The coordinator of an optimistic write starts its own fsync when it hears that the proposal was accepted. */
-static bool answers_before_fsync(const struct shard *shard, const struct source *source,
-                                 const struct message_put *put) {
-    return (put->flags & PUT_CHANGE) != 0 && source->lane != NULL && !source->is_shipment &&
-           put_durability(shard, source, put) == DURABILITY_SYNC;
-}
-
 /* A committed entry holds up the epochs until a majority has stored it, as a hint does until its replica has. An
  * exhausted disk keeps its last reserve if the other replicas are enough. If they are not, the leader admits only the
  * deletions in tables, which can add a few rows. A leader in another region knows nothing of this disk. */
-static bool may_grow(struct shard *shard, const struct message_put *put, const struct keyspace *keyspace,
-                     const struct collection_merge *merge) {
+static bool may_grow(struct shard *shard, const struct source *source, const struct message_put *put,
+                     const struct keyspace *keyspace, const struct collection_merge *merge) {
     enum { DELETION_ROWS_BYTES = 64 * 1024 };
     if ((put->flags & (PUT_REPAIR | PUT_HANDOFF)) != 0) {
         return repair_space_take(shard, put->key.size + put->object.size, (put->flags & PUT_HANDOFF) != 0);
     }
     const bool is_needed =
-        keyspace_is_linearizable(keyspace) && leader_of_key_is_local(shard, keyspace, put->key) &&
+        (source->is_from_log ||
+         (keyspace_is_linearizable(keyspace) && leader_of_key_is_local(shard, keyspace, put->key))) &&
         (shard->load.disk.level < SPACE_EXHAUSTED || !member_space_others_suffice(shard, put->partition));
     if (is_needed && key_is_internal(put->key) && load_disk_is_full(&shard->load) &&
         merge->growth_bytes <=
@@ -274,37 +189,27 @@ static enum answer_status refusal_of(struct shard *shard, const struct source *s
 
 /* `is_admitted`: there is room for the group that it belongs to. Returns false if it has turned the put down. */
 static bool put_store(struct shard *shard, const struct source *source, const struct message_put *put,
-                      struct copy *copy, const struct object *incoming, const struct collection_merge *merge,
-                      bool is_admitted) {
+                      struct copy *copy, const struct collection_merge *merge, bool is_admitted) {
     struct storage *storage = &shard->options.storage;
     struct object merged = merge->object;
     bool changes = merge->is_changed;
     if (MUTANT(HINT_DROPPED) && (put->flags & PUT_HINT) != 0) {
-        answer_put(shard, source, put->request, ANSWER_STORED, false, (struct view){0});
+        answer_put(shard, source, put->request, ANSWER_STORED);
         return false;
     }
     const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, put->key);
     const bool grows = changes && !is_admitted && replica_merge_grows(copy, merge);
-    if ((grows && !may_grow(shard, put, keyspace, merge)) ||
+    if ((grows && !may_grow(shard, source, put, keyspace, merge)) ||
         !put_fits(shard, put, copy, &merged, is_admitted, &changes) || !context_fits(&merged.context)) {
         shard->replica->refusals++;
         turn_down(shard, source, put, refusal_of(shard, source, put));
         return false;
     }
     bool wants_answer = ((put->flags & PUT_REPAIR) == 0 || put->request != 0) && merge->progress != MERGE_BEHIND;
-    struct view kept = {0};
-    if (wants_answer && (put->flags & PUT_NAME_KEPT) != 0) {
-        kept = kept_context(shard, put, copy, merge, incoming);
-    }
-    bool informed = (put->flags & PUT_HINT) == 0 && replica_is_informed(shard, keyspace, put->partition);
     struct waiting_write *waiting = NULL;
     if (wants_answer) {
         waiting = waiting_write_new(shard, put->request);
         waiting->source = *source;
-        waiting->informed = informed;
-        /* A reply can start the client's next command, so this merge must have nothing left to do by then. */
-        waiting->operation = is_admitted || collections_are_involved(&copy->object, incoming) ? 0 : put->operation;
-        waiting->kept = blob_copy(&shard->blobs, kept);
     }
     enum storage_status status;
     if (!changes && (put->flags & PUT_REPAIR) != 0 && merge->progress == MERGE_COMPLETE &&
@@ -320,8 +225,6 @@ static bool put_store(struct shard *shard, const struct source *source, const st
     }
     if (waiting != NULL && (status != STORAGE_PENDING || MUTANT(ACK_BEFORE_DURABLE))) {
         answer_written(shard, waiting, status != STORAGE_ERROR);
-    } else if (waiting != NULL && answers_before_fsync(shard, source, put)) {
-        answer_put(shard, source, put->request, ANSWER_SAME, informed, (struct view){0});
     }
     if (waiting != NULL && status != STORAGE_PENDING) {
         waiting_write_free(shard, waiting);
@@ -345,7 +248,7 @@ static void catch_up_after(struct shard *shard, const struct source *source, con
                            (put->flags & PUT_HANDOFF) != 0 ? CATCH_UP_FOR_HANDOFF : CATCH_UP_IN_BACKGROUND);
     if (merge->progress == MERGE_BEHIND && !is_answered) {
         bool is_header = incoming->collection != NULL && incoming->collection->form == PART_HEADER;
-        answer_put(shard, source, put->request, is_header ? ANSWER_OTHER : ANSWER_FAILED, false, (struct view){0});
+        answer_put(shard, source, put->request, is_header ? ANSWER_OTHER : ANSWER_FAILED);
     }
 }
 
@@ -359,16 +262,14 @@ static bool is_replaced(const struct object *held, const struct object *incoming
     return is_replaced;
 }
 
-static enum storage_status load_beside(struct shard *shard, const struct message_put *put,
-                                       const struct object *incoming, struct copy *ret_copy) {
-    bool is_change = (put->flags & PUT_CHANGE) != 0;
-    if (!is_change && incoming->collection == NULL && replica_load_head(shard, put->partition, put->key, ret_copy) &&
+enum storage_status replica_load_for_merge(struct shard *shard, struct partition partition, struct view key,
+                                           const struct object *incoming, struct copy *ret_copy) {
+    if (incoming->collection == NULL && replica_load_head(shard, partition, key, ret_copy) &&
         is_replaced(&ret_copy->object, incoming)) {
         return STORAGE_FOUND;
     }
-    return replica_load(shard, put->partition, put->key, ret_copy);
+    return replica_load(shard, partition, key, ret_copy);
 }
-
 enum put_arrival { ARRIVED_NOW, ARRIVED_EARLIER /* and was parked */, ARRIVED_IN_GROUP /* that was admitted */ };
 
 static void refuse_delta(struct shard *shard, const struct source *source, const struct message_put *put) {
@@ -412,7 +313,7 @@ static void take_put(struct shard *shard, const struct source *source, const str
         return;
     }
     if (is_flushed_away(shard, put.key, &incoming) || evicts_outside_cache(shard, put.key, &incoming)) {
-        answer_put(shard, source, put.request, ANSWER_STORED, false, (struct view){0});
+        answer_put(shard, source, put.request, ANSWER_STORED);
         return;
     }
     incoming.mark = mark_of(&put);
@@ -422,12 +323,10 @@ static void take_put(struct shard *shard, const struct source *source, const str
         return;
     }
     struct collection_merge merge = {0};
-    enum storage_status status = load_beside(shard, &put, &incoming, &copy);
+    enum storage_status status = replica_load_for_merge(shard, put.partition, put.key, &incoming, &copy);
     bool has_part =
         (status == STORAGE_FOUND || status == STORAGE_ABSENT) && collections_are_involved(&copy.object, &incoming);
-    /* A delta without a collection part would remove every element that its context covers. */
-    bool is_malformed = (put.flags & PUT_CHANGE) != 0 && incoming.collection == NULL;
-    if (has_part && !is_malformed) { /* all puts of an atomic batch must be merged in this step */
+    if (has_part) { /* all puts of an atomic batch must be merged in this step */
         status = is_admitted ? collections_merge(shard, put.partition, put.key, &copy, &incoming, &merge)
                              : collections_merge_any_size(shard, put.partition, put.key, &copy, &incoming, &merge);
     }
@@ -435,13 +334,11 @@ static void take_put(struct shard *shard, const struct source *source, const str
         park_put(shard, source, sent, collections_is_delta(&incoming), arrival);
     } else if (status == STORAGE_DAMAGED || status == STORAGE_ERROR) {
         turn_down(shard, source, &put, ANSWER_FAILED);
-    } else if (is_malformed || (has_part && rejects_proposal(shard, source, &put, &copy, &merge))) {
-        answer_put(shard, source, put.request, ANSWER_OTHER, false, (struct view){0});
     } else if (has_part && merge.progress == MERGE_BEHIND && deferred_hints_add(shard, source, &put)) {
         turn_down(shard, source, &put, ANSWER_DEFERRED);
     } else if (has_part) {
         shard->replica->puts++;
-        const bool is_stored = put_store(shard, source, &put, &copy, &incoming, &merge, is_admitted);
+        const bool is_stored = put_store(shard, source, &put, &copy, &merge, is_admitted);
         if (!is_admitted && staging_named_by(&incoming) != 0) { /* a catch-up would copy the tree in parts */
             unsynced_batches_add(shard, shard->next_request++, &put.key, 1);
         }
@@ -449,7 +346,7 @@ static void take_put(struct shard *shard, const struct source *source, const str
     } else {
         shard->replica->puts++;
         merge.is_changed = replica_merged(shard, put.key, &copy, &incoming, &merge.object);
-        (void)put_store(shard, source, &put, &copy, &incoming, &merge, is_admitted);
+        (void)put_store(shard, source, &put, &copy, &merge, is_admitted);
     }
 }
 
@@ -710,8 +607,6 @@ static bool prepare_answer(struct shard *shard, const struct message_read *read,
         return false;
     }
     shard->replica->reads++;
-    ret_answer->is_delegated = shard->up.has_delegated_lock(shard, read->partition, read->key);
-    ret_answer->is_held = shard->up.is_key_held(shard, read->key);
     ret_answer->informed =
         replica_family(shard, read->partition) == STORAGE_OBJECTS &&
         replica_is_informed(shard, keyspace_of_key(shard->options.keyspaces, read->key), read->partition);
@@ -724,10 +619,6 @@ void replica_on_read(struct shard *shard, const struct source *source, struct vi
     if (!message_decode_read(body, &read)) {
         shard->replica->refusals++;
     } else if (prepare_answer(shard, &read, &answer)) {
-        if (source->lane == NULL) {
-            answer.is_delegated = false;
-            answer.is_held = false;
-        }
         answer_read(shard, source, read.key, &answer);
     } else {
         replica_park_message(shard, read.key, replica_on_read, source, body);
@@ -754,7 +645,7 @@ static void compare_key(struct shard *shard, const struct source *source, const 
     bool is_same = answer.status == ANSWER_SAME ||
                    (answer.status == ANSWER_ABSENT && digest_equal(key->digest, hash128((struct view){0})));
     compared->verdicts[compared->count++] =
-        (struct compare_verdict){key->index, is_same && answer.informed && !answer.is_delegated && !answer.is_held &&
+        (struct compare_verdict){key->index, is_same && answer.informed && !shard->up.is_key_held(shard, key->key) &&
                                                  !shard->up.log_may_be_ahead(shard, key->partition, key->placement_mark,
                                                                              key->key, source->lane->peer)};
 }

@@ -18,7 +18,6 @@ bool replica_merge_grows(const struct copy *copy, const struct collection_merge 
 void replica_catch_up_after(struct shard *shard, struct partition partition, struct view key, struct member_index from,
                             const struct collection_merge *merge, enum catch_up_urgency urgency);
 void replica_on_read(struct shard *shard, const struct source *source, struct view body);
-/* Confirms no key that is held (coordinator/commit_waits.h). */
 void replica_compare(struct shard *shard, const struct source *source, struct view body);
 
 /* Lets the store fetch a record into the CPU's cache. A loop over keys calls this REPLICA_PREFETCHED_KEYS ahead. */
@@ -32,5 +31,8 @@ void replica_answer_durably(struct shard *shard, const struct source *source, st
 /* Answers the node that waits for that write. If a request of this shard waits instead, it returns the write, and the
  * caller notifies the request and calls waiting_write_free(). */
 struct waiting_write *replica_on_storage_written(struct shard *shard, uint64_t token, enum storage_status status);
+/* Like replica_load(), but leaves large values on the disk if `incoming` replaces them. */
+enum storage_status replica_load_for_merge(struct shard *shard, struct partition partition, struct view key,
+                                           const struct object *incoming, struct copy *ret_copy);
 
 #endif

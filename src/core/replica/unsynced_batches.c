@@ -79,10 +79,6 @@ static struct buffer *hold(struct shard *shard, struct unsynced_batch *batch, st
     struct held_output *held = (void *)blob_copy(&shard->blobs, view_of(message, sizeof(*message))).data;
     held->counted_bytes = message->bytes + key.size + MESSAGE_OVERHEAD_BYTES;
     shard->unsynced_batches->held_bytes += held->counted_bytes;
-    const bool is_urgent = message->is_answer || ring_is_local(shard->ring, message->member);
-    if (is_urgent && batch->position >= shard->unsynced_batches->awaited) {
-        shard->unsynced_batches->awaited = batch->position + 1;
-    }
     list_push_back(&batch->messages, &held->link);
     return &held->frames;
 }
@@ -162,9 +158,7 @@ void unsynced_batches_on_quorum(struct shard *shard, uint64_t id) {
 }
 
 /* Batches can end in any order, and a message may also have the keys of an earlier one. */
-void unsynced_batches_end(struct shard *shard, uint64_t id) {
-    struct unsynced_batch *batch = find_by_id(shard, id);
-    ENSURE(batch != NULL);
+static void end_batch(struct shard *shard, struct unsynced_batch *batch) {
     const bool is_first = list_first(&shard->unsynced_batches->all) == &batch->link;
     struct unsynced_batch *earlier = is_first ? NULL : CONTAINER_OF(batch->link.previous, struct unsynced_batch, link);
     if (earlier != NULL && !earlier->has_failed) {
@@ -175,17 +169,11 @@ void unsynced_batches_end(struct shard *shard, uint64_t id) {
     batch_free(shard, batch);
 }
 
-bool unsynced_batches_is_awaited(const struct shard *shard, uint64_t id) {
-    const struct unsynced_batch *batch = find_by_id(shard, id);
-    return batch != NULL &&
-           (batch->position < shard->unsynced_batches->awaited || buffer_size(&batch->awaited_keys) > 0);
-}
-
 static void on_written(struct shard *shard, uint64_t id, bool is_durable) {
     struct unsynced_batch *batch = find_by_id(shard, id);
     ENSURE(batch != NULL);
     if (is_durable) {
-        unsynced_batches_end(shard, id);
+        end_batch(shard, batch);
         return;
     }
     end_messages(shard, batch, false);
@@ -221,7 +209,7 @@ static struct unsynced_batch *batch_new(struct shard *shard, uint64_t id, uint32
     return batch;
 }
 
-void unsynced_batches_begin(struct shard *shard, uint64_t id, const struct view *keys, uint32_t count) {
+static void begin_batch(struct shard *shard, uint64_t id, const struct view *keys, uint32_t count) {
     struct unsynced_batch *batch = batch_new(shard, id, count);
     for (uint32_t i = 0; i < count; i++) {
         batch->keys[i] = (struct unsynced_key){.batch = batch};
@@ -232,7 +220,7 @@ void unsynced_batches_begin(struct shard *shard, uint64_t id, const struct view 
 /* A store that refuses the barrier has refused the batch too. */
 void unsynced_batches_add(struct shard *shard, uint64_t id, const struct view *keys, uint32_t count) {
     if (ask_disk(shard, id, strongest_durability(shard, keys, count)) == STORAGE_PENDING) {
-        unsynced_batches_begin(shard, id, keys, count);
+        begin_batch(shard, id, keys, count);
     }
 }
 

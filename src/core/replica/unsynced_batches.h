@@ -5,8 +5,6 @@
  * slow network, and a key that is written without pause cannot keep the message waiting. If the disk fails instead, the
  * message is dropped, and so is every later one with that key.
  *
- * The keys of a commit in one step wait in the same way, but until W nodes have its redo record (redo_log.h).
- *
  * Keys are known by their hashes, so a collision at worst holds back a message needlessly.
  *
  * Invariant: another node gets a part of a batch only after some node has all of it as durably as its keyspaces ask. */
@@ -23,7 +21,6 @@ struct unsynced_batches {
     struct map by_key;
     struct list all;
     uint64_t added;
-    uint64_t awaited;  /* a message within this region waits for the batches before this position */
     size_t held_bytes; /* of all messages that wait */
 };
 
@@ -34,13 +31,6 @@ void unsynced_batches_release(struct shard *shard);
 void unsynced_batches_add(struct shard *shard, uint64_t id, const struct view *keys, uint32_t count);
 /* W nodes have the batch, so nothing more needs to wait for this node's disk. The id may be unknown. */
 void unsynced_batches_on_quorum(struct shard *shard, uint64_t id);
-
-/* Begins a batch that does not wait for the disk, but for unsynced_batches_end(). */
-void unsynced_batches_begin(struct shard *shard, uint64_t id, const struct view *keys, uint32_t count);
-/* Lets the keys of that batch leave. The batch must exist. */
-void unsynced_batches_end(struct shard *shard, uint64_t id);
-/* Whether a request, or a message within this region, may be waiting for that batch. */
-bool unsynced_batches_is_awaited(const struct shard *shard, uint64_t id);
 
 bool unsynced_batches_have(const struct shard *shard, struct view key);
 /* Of two keys that travel in one message, the one that must wait longer. */

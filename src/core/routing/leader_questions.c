@@ -18,11 +18,12 @@ void leader_question_send(struct shard *shard, struct partition partition, struc
          origin);
 }
 
-void leader_question_send_for_key(struct shard *shard, struct view key, struct leader_question question,
-                                  uint32_t deadline_ms, const struct origin *origin) {
+void leader_question_send_to_region(struct shard *shard, uint8_t region_bit, struct view key,
+                                    struct leader_question question, uint32_t deadline_ms,
+                                    const struct origin *origin) {
     const struct operation operation = {
         .deadline_ms = deadline_ms,
         .key = key,
-        .ask_leader = {.partition = ring_partition_of_key(shard->ring, key).value, .is_of_key = true}};
+        .ask_leader = {.partition = ring_partition_of_key(shard->ring, key).value, .region_bit = region_bit}};
     send(shard, operation, &question, origin);
 }

@@ -9,8 +9,8 @@
 /* Asks in this node's region. */
 void leader_question_send(struct shard *shard, struct partition partition, struct leader_question question,
                           uint32_t deadline_ms, const struct origin *origin);
-/* Asks the leader of a linearizable key, in whichever region that is. */
-void leader_question_send_for_key(struct shard *shard, struct view key, struct leader_question question,
-                                  uint32_t deadline_ms, const struct origin *origin);
+/* Asks the key's leader in that region, which may no longer be the one that new requests go to. */
+void leader_question_send_to_region(struct shard *shard, uint8_t region_bit, struct view key,
+                                    struct leader_question question, uint32_t deadline_ms, const struct origin *origin);
 
 #endif

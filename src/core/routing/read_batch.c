@@ -2,15 +2,12 @@
 
 #include "consensus/acceptor.h"
 #include "consensus/open_logs.h"
-#include "coordinator/commit_waits.h"
 #include "coordinator/key_lock.h"
 #include "coordinator/participants.h"
 #include "coordinator/read.h"
-#include "handover/handover.h"
 #include "replica/change_times.h"
-#include "handover/router_choice.h"
+#include "coordinator/router_choice.h"
 #include "links/progress.h"
-#include "queues/item_leases.h"
 #include "replica/cache/cache_usage.h"
 #include "replica/replica_answers.h"
 #include "wire/compare_message.h"
@@ -26,12 +23,11 @@ struct batched_read {
     struct blob key;
     struct blob object; /* this node's copy; empty if the key is absent */
     struct digest digest;
-    struct term promise; /* this replica's when the copy was loaded, if the key is linearizable */
+    struct term promise; /* this replica's when the copy was loaded */
     uint32_t deadline_ms;
     uint32_t losses; /* the replica's count of losses when the copy was loaded */
     struct partition partition;
-    bool is_forwarded;
-    bool is_linearizable;
+    uint32_t path;  /* its OPERATION_PATH_FLAGS */
     uint8_t needed; /* further confirmations; 0 once the read has left the batch */
     replica_set asked;
     replica_set hedged; /* those of `asked` that were asked later */
@@ -76,13 +72,12 @@ static void read_alone(struct shard *shard, struct batched_read *read, uint64_t 
     uint32_t left_ms = read->deadline_ms - (spent_ms < max_ms ? (uint32_t)spent_ms : max_ms);
     const struct operation operation = {
         .kind = OPERATION_READ,
-        .flags = read->is_linearizable ? OPERATION_LINEARIZABLE : 0,
+        .flags = read->path,
         .key = blob_view(&read->key),
         .deadline_ms = left_ms,
-        .stamp_ms = read->is_forwarded ? left_ms : 0,
     };
     load_ended(shard, read->key.size);
-    shard->coordinator->read_batches.route_alone(shard, &operation, &read->origin, read->partition, read->is_forwarded);
+    shard->coordinator->read_batches.route_alone(shard, &operation, &read->origin, read->partition, false);
     blob_give(&shard->blobs, &read->key);
     blob_give(&shard->blobs, &read->object);
 }
@@ -153,9 +148,8 @@ static void end_batch(struct shard *shard, struct read_batch *batch) {
 
 /* ---- asking ---- */
 
-/* Adds the key's coordinator or else the fastest reachable replica to `asked`, and returns it; or returns the empty
- * set. Equally fast replicas have
- * one order for the whole batch, so that it needs few messages, and another order in the next batch. */
+/* Adds the fastest reachable replica that can confirm to `asked`, and returns it; or returns the empty set. Equally
+ * fast replicas have one order for the whole batch, so that it needs few messages, and another in the next batch. */
 static replica_set choose_replica(const struct shard *shard, const struct read_batch *batch,
                                   struct batched_read *read) {
     const struct member_index *replicas = ring_preference(shard->ring, read->partition);
@@ -164,13 +158,11 @@ static replica_set choose_replica(const struct shard *shard, const struct read_b
     replica_set best = 0;
     for (uint32_t i = 0; i < count; i++) {
         if ((read->asked >> i & 1) != 0 || member_index_equal(replicas[i], shard->self) ||
-            (read->is_linearizable && !open_log_pairs_with(shard, read->partition, &shard->peers[replicas[i].value]))) {
+            !open_log_pairs_with(shard, read->partition, &shard->peers[replicas[i].value])) {
             continue;
         }
         uint32_t tie_break = batch->shuffle * (replicas[i].value + 1U);
-        uint64_t rank = commit_waits_need(shard, shard->ring, read->partition, replicas[i])
-                            ? 0
-                            : (1 + read_latency_class(&shard->peers[replicas[i].value])) << 32 | tie_break;
+        uint64_t rank = (1 + read_latency_class(&shard->peers[replicas[i].value])) << 32 | tie_break;
         if (rank < best_rank && peer_is_reachable(shard, replicas[i], read->partition)) {
             best_rank = rank;
             best = (replica_set)(1U << i);
@@ -263,11 +255,11 @@ static bool suits_batch(const struct shard *shard, const struct batched_read *re
     struct view key = blob_view(&read->key);
     return ring_is_owner(shard->ring, read->partition, shard->self) && !may_ask_fallback(shard, read->partition) &&
            replica_is_informed(shard, keyspace_of_key(shard->options.keyspaces, key), read->partition) &&
-           key_lock_find(shard, key) == NULL && !item_leases_exist(shard, key) && !load_step_is_full(shard) &&
+           key_lock_find(shard, key) == NULL && !load_step_is_full(shard) &&
            !open_log_may_be_ahead(shard, read->partition, ring_placement_mark(shard->ring, read->partition), key, NULL);
 }
 
-/* Only a leader can judge the expiry of a linearizable key (consensus/expiry_time.h). */
+/* Only a leader can judge the expiry of a key (consensus/expiry_time.h). */
 static bool may_expire(struct shard *shard, struct view bytes) {
     struct object object = {0};
     bool may = bytes.size > 0 && !object_decode(bytes, &shard->scratch, &object);
@@ -291,16 +283,14 @@ static bool load_own_copy(struct shard *shard, struct batched_read *read) {
     struct view object;
     enum storage_status status = replica_load_bytes(shard, read->partition, blob_view(&read->key), &object);
     if ((status != STORAGE_FOUND && status != STORAGE_ABSENT) || object.size > READ_BATCH_OBJECT_BYTES_MAX ||
-        object_bytes_have_collection(object) || (read->is_linearizable && may_expire(shard, object))) {
+        object_bytes_have_collection(object) || may_expire(shard, object)) {
         return false;
     }
     cache_usage_note(shard, blob_view(&read->key));
     read->object = blob_copy(&shard->blobs, object);
     read->digest = replica_digest(shard, object);
     read->losses = shard->replica->losses[read->partition.value];
-    if (read->is_linearizable) {
-        read->promise = acceptor_of(shard, read->partition)->promise;
-    }
+    read->promise = acceptor_of(shard, read->partition)->promise;
     return true;
 }
 
@@ -347,9 +337,6 @@ static void start_batch(struct shard *shard, struct read_batch *batch) {
         return;
     }
     struct instant overdue = send_questions(shard, batch, &questions);
-    if (commit_waits_are_on(shard) && overdue.ns < commit_wait_end(shard).ns) {
-        overdue = commit_wait_end(shard);
-    }
     timers_schedule(&shard->timers, &batch->alarm.timer, overdue.ns < batch->ends_at.ns ? overdue : batch->ends_at);
 }
 
@@ -365,23 +352,23 @@ bool read_batches_try_gather(struct shard *shard) {
 }
 
 bool read_batches_take(struct shard *shard, const struct operation *operation, const struct origin *origin,
-                       struct partition partition, bool is_forwarded) {
+                       struct partition partition) {
     struct read_batches *batches = &shard->coordinator->read_batches;
-    const bool is_linearizable = operation->flags == OPERATION_LINEARIZABLE && !is_forwarded;
-    bool is_plain_read = operation->kind == OPERATION_READ && (operation->flags == 0 || is_linearizable) &&
-                         operation->value.size == 0 && operation->read_quorum == 0 &&
-                         operation->primary_read_quorum == 0 && operation->client == 0 &&
+    const bool needs_leader = (operation->flags & ~(uint32_t)OPERATION_LINEARIZABLE) == OPERATION_NEEDS_LEADER;
+    bool is_plain_read = operation->kind == OPERATION_READ && needs_leader && operation->value.size == 0 &&
+                         operation->read_quorum == 0 && operation->primary_read_quorum == 0 && operation->client == 0 &&
                          operation->event == KEY_EVENT_NONE && operation->first_try.ns == 0;
     if (!is_plain_read || !batches->is_gathering || operation->key.size > READ_BATCH_KEY_BYTES_MAX ||
         (origin->kind != ORIGIN_CLIENT && origin->kind != ORIGIN_MESSAGE &&
          !origin_has(origin, REQUESTER_BATCHES_READS)) ||
-        replica_role(shard, partition) != ROLE_HOLDER || !handover_admits_all_reads(shard, partition)) {
+        replica_role(shard, partition) != ROLE_HOLDER) {
         return false;
     }
     uint32_t replicas = ring_replica_count(shard->ring);
     uint32_t quorum = keyspace_of_key(shard->options.keyspaces, operation->key)->read_quorum;
-    quorum = is_linearizable ? replicas / 2 + 1 : quorum < replicas ? quorum : replicas;
-    if (quorum < 2 || (is_linearizable && quorum > 2)) {
+    quorum = operation_is_linearizable(operation) ? 0 : quorum < replicas ? quorum : replicas;
+    quorum = quorum < majority_of(replicas) ? majority_of(replicas) : quorum;
+    if (quorum != 2) {
         return false;
     }
     struct batched_read *read = (void *)buffer_reserve(&batches->gathered, sizeof(*read));
@@ -390,8 +377,7 @@ bool read_batches_take(struct shard *shard, const struct operation *operation, c
         .key = blob_copy(&shard->blobs, operation->key),
         .deadline_ms = operation->deadline_ms,
         .partition = partition,
-        .is_forwarded = is_forwarded,
-        .is_linearizable = is_linearizable,
+        .path = operation->flags,
         .needed = (uint8_t)(quorum - 1),
     };
     buffer_commit(&batches->gathered, sizeof(*read));
@@ -399,16 +385,12 @@ bool read_batches_take(struct shard *shard, const struct operation *operation, c
     return true;
 }
 
-static bool may_batch(const struct shard *shard) {
-    return router_may_read(shard) && shard->coordinator->delegations.size == 0;
-}
-
 void read_batches_start(struct shard *shard) {
     struct read_batches *batches = &shard->coordinator->read_batches;
     struct batched_read *reads = (void *)batches->gathered.data;
     size_t left = buffer_size(&batches->gathered) / sizeof(*reads);
     batches->is_gathering = false;
-    while (left >= READ_BATCH_KEYS_MIN && may_batch(shard)) {
+    while (left >= READ_BATCH_KEYS_MIN && router_may_read(shard)) {
         uint32_t count = left < COMPARE_KEYS_MAX ? (uint32_t)left : COMPARE_KEYS_MAX;
         start_batch(shard, batch_new(shard, reads, count));
         reads += count;
@@ -437,9 +419,6 @@ static replica_set awaited_replica(const struct shard *shard, const struct batch
 static bool own_copy_still_counts(const struct shard *shard, const struct batched_read *read) {
     if (read->losses != shard->replica->losses[read->partition.value]) {
         return false;
-    }
-    if (!read->is_linearizable) {
-        return true;
     }
     const struct acceptor *acceptor = acceptor_of(shard, read->partition);
     return acceptor != NULL && term_compare(&acceptor->promise, &read->promise) == 0;

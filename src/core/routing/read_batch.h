@@ -5,7 +5,7 @@
  *         |               |                     |
  *         +---------------+---------------------+--> anything else: an ordinary read (read.h)
  *
- * A linearizable key is batched if two replicas are a majority and the key has no TTL. One of the two must be the
+ * A key is batched if two replicas are a majority and the key has no TTL. One of the two must be the
  * leader, whose lock and log show the writes of its term, and the other must have promised no greater term. A write of
  * an earlier term is in the leader's store, or in the stores of a majority (consensus/open_logs.h).
  *
@@ -35,9 +35,9 @@ void read_batches_gather(struct shard *shard);
 void read_batches_start(struct shard *shard);
 /* Like read_batches_gather(), unless a caller further up the stack is gathering or starting reads. */
 bool read_batches_try_gather(struct shard *shard);
-/* Returns true if it has gathered the operation. `is_forwarded`: another node sent it. */
+/* Returns true if it has gathered the operation. */
 bool read_batches_take(struct shard *shard, const struct operation *operation, const struct origin *origin,
-                       struct partition partition, bool is_forwarded);
+                       struct partition partition);
 
 void read_batches_on_answer(struct shard *shard, const struct source *source, struct view body);
 /* Ends all batches at the next tick, because only an ordinary read can replace a replica with a fallback. */

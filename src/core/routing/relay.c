@@ -4,24 +4,24 @@
 #include "coordinator/large_reads.h"
 #include "coordinator/large_writes.h"
 #include "coordinator/region_choice.h"
+#include "coordinator/request.h"
 #include "coordinator/rerouting.h"
+#include "links/clocks.h"
 #include "routing/confirming.h"
-#include "routing/relay_attempts.h"
-#include "routing/relay_leases.h"
 #include "routing/relay_state.h"
 #include "routing/resending.h"
 #include "routing/router.h"
-#include "handover/router_choice.h"
+#include "coordinator/router_choice.h"
 #include "coordinator/write_scope.h"
 #include "links/lane.h"
 #include "members/flush.h"
 #include "links/progress.h"
 #include "links/speed.h"
 #include "regions/shipping.h"
+#include "routing/sloppy.h"
 #include "shared/kept_operation.h"
 #include "wire/abandoned_message.h"
 #include "wire/group_message.h"
-#include "coordinator/attached_copy.h"
 
 enum { RELAY_TRIES = 3, LEADER_SEARCH_MS = 20, RELAY_GRACE_MS = 50, MARGIN_DIVISOR = 32 };
 
@@ -85,7 +85,7 @@ void relay_close(struct shard *shard, struct relay *relay, uint64_t tries) {
 }
 
 static void relay_free(struct shard *shard, struct relay *relay) {
-    relay_close_attempt(shard, relay);
+    resending_close_attempt(shard, relay);
     struct router *router = shard->router;
     relay_close(shard, relay, UINT64_MAX);
     map_remove(&router->relays, &relay->node);
@@ -96,7 +96,6 @@ static void relay_free(struct shard *shard, struct relay *relay) {
     }
     ring_free(relay->ring);
     blob_give(&shard->blobs, &relay->bytes);
-    blob_give(&shard->blobs, &relay->lease.success);
     pool_give(&router->relay_pool, relay);
 }
 
@@ -117,7 +116,7 @@ struct relay *relay_find(const struct shard *shard, uint64_t id) {
 /* A read may be at several replicas at once, unless it blocks a client there or only a leader can serve it. */
 static bool may_hedge(const struct relay *relay) {
     return !relay->by_mail && operation_is_read(&relay->operation) && !operation_is(&relay->operation, TRAIT_SLEEPS) &&
-           !operation_is_linearizable(&relay->operation);
+           !operation_needs_leader(&relay->operation);
 }
 
 uint64_t relay_left_ms(const struct shard *shard, const struct relay *relay) {
@@ -145,9 +144,7 @@ static bool relay_has_tries_left(const struct relay *relay) {
 static void relay_arm(struct shard *shard, struct relay *relay) {
     struct instant due = instant_after_ms(relay->deadline, relay->by_mail ? RELAY_GRACE_MS : 0);
     struct instant next = instant_after_ms(shard_now(shard), RELAY_PATIENCE_MS + relay->distance_ms);
-    if (relay->is_leased) {
-        due = relay->lease.end;
-    } else if (may_hedge(relay) && relay_has_tries_left(relay) && next.ns < due.ns) {
+    if (may_hedge(relay) && relay_has_tries_left(relay) && next.ns < due.ns) {
         due = next;
     }
     timers_schedule(&shard->timers, &relay->alarm.timer, due);
@@ -162,11 +159,9 @@ static bool relay_send(struct shard *shard, struct relay *relay) {
         operation.may_postpone = true;
     }
     bool lets_go = operation.kind == OPERATION_SETTLE && settle_lets_go(operation.value);
-    /* Delegated operations must keep their order, so large ones do not take the bulk channel. */
-    size_t bytes = (operation.flags & OPERATION_DELEGATED) != 0 ? 0 : relay->bytes.size;
     struct buffer *output = relay->by_mail ? mail_output(shard, relay->to_shard)
                             : lets_go      ? lane_output_even_silent(shard, relay->target, relay->partition)
-                                           : lane_output(shard, relay->target, relay->partition, bytes);
+                                           : lane_output(shard, relay->target, relay->partition, relay->bytes.size);
     if (output == NULL) {
         return false;
     }
@@ -177,12 +172,9 @@ static bool relay_send(struct shard *shard, struct relay *relay) {
         .sent = shard_now(shard),
         .operation = operation,
     };
-    if (relay->is_leased) {
-        relay_grant_lease(shard, relay, &message.operation);
-    } else if (!relay->by_mail) {
-        attached_copy_add(shard, relay->partition, &message);
-        relay_open_attempt(shard, relay, &message.operation);
-        message.sender_confirms = operation_is_linearizable(&operation) && !relay->may_not_confirm &&
+    if (!relay->by_mail) {
+        resending_open_attempt(shard, relay, &message.operation);
+        message.sender_confirms = operation_needs_leader(&operation) && !relay->may_not_confirm &&
                                   confirming_is_possible(shard, relay->ring, relay->partition);
     }
     message_encode_operation(output, &message);
@@ -219,8 +211,8 @@ void relay_give_up(struct shard *shard, struct relay *relay) {
 }
 
 void relay_try_here(struct shard *shard, struct relay *relay) {
-    if (relay->is_leased) {
-        relay_make_last_try(shard, relay);
+    if (relay->repeats_set) {
+        sloppy_repeat_here(shard, relay);
         return;
     }
     struct origin origin = relay->origin;
@@ -234,14 +226,15 @@ void relay_try_here(struct shard *shard, struct relay *relay) {
 }
 
 void relay_run_transaction_here(struct shard *shard, struct relay *relay) {
-    relay->operation.flags &= ~(uint32_t)OPERATION_LINEARIZABLE;
+    relay->operation.flags &= ~(uint32_t)OPERATION_PATH_FLAGS;
     relay->operation.transaction.on_keys = true;
     relay_try_here(shard, relay);
 }
 
 /* Whether an earlier try rules out that this node serves the operation. */
 static bool may_be_done_twice(const struct relay *relay) {
-    return operation_is_write(&relay->operation) && !relay->is_leased && (relay->open != 0 || relay->is_uncertain);
+    return operation_is_write(&relay->operation) && (relay->open != 0 || relay->is_uncertain) &&
+           !(relay->repeats_set && !operation_needs_leader(&relay->operation));
 }
 
 static bool relay_may_end_as_fallback(const struct shard *shard, const struct relay *relay) {
@@ -257,12 +250,13 @@ static void relay_take_new_id(struct shard *shard, struct relay *relay) {
 
 bool relay_takes_later_ring(struct shard *shard, struct relay *relay) {
     struct ring *latest = region_ring(shard, ring_home(relay->ring));
-    if (relay->ring == latest || relay->open != 0 || (relay->operation.flags & OPERATION_DELEGATED) != 0) {
+    if (relay->ring == latest || relay->open != 0) {
         return false;
     }
     ring_free(relay->ring);
     relay->ring = ring_retain(latest);
     relay->tried = 0;
+    relay->non_voters = 0;
     relay_take_new_id(shard, relay);
     return true;
 }
@@ -272,16 +266,28 @@ bool relay_reaches_majority(const struct shard *shard, const struct relay *relay
     const uint32_t count = ring_replica_count(relay->ring);
     uint32_t reachable = 0;
     for (uint32_t place = 0; place < count; place++) {
-        reachable += peer_is_reachable(shard, replicas[place], relay->partition) ? 1 : 0;
+        const bool may_vote = operation_is_linearizable(&relay->operation) || (relay->non_voters >> place & 1) == 0;
+        reachable += may_vote && peer_is_reachable(shard, replicas[place], relay->partition) ? 1 : 0;
     }
     return 2 * reachable > count;
 }
 
 /* With a majority there will be a leader in a moment, although no replica has taken the operation. */
 static bool relay_expects_leader(const struct shard *shard, const struct relay *relay) {
-    return operation_is_linearizable(&relay->operation) && !relay->met_full_disk &&
+    return operation_needs_leader(&relay->operation) && !relay->met_full_disk &&
            !(relay->is_uncertain && operation_is_write(&relay->operation)) && relay_reaches_majority(shard, relay) &&
            relay_left_ms(shard, relay) > relay->distance_ms + 2 * LEADER_SEARCH_MS;
+}
+
+/* A node that has just started holds no election until it has had time to check its clock. */
+static bool relay_outwaits_start(const struct shard *shard, struct relay *relay) {
+    if (!clocks_await_peers(shard) || relay->is_uncertain || !operation_needs_leader(&relay->operation) ||
+        !relay_reaches_majority(shard, relay) ||
+        !rerouting_allows_waiting(shard, &relay->operation, &relay->origin, relay->began)) {
+        return false;
+    }
+    relay->deadline = instant_after_ms(shard_now(shard), relay->operation.deadline_ms + relay->distance_ms);
+    return true;
 }
 
 void relay_rest(struct shard *shard, struct relay *relay, uint32_t ms) {
@@ -289,11 +295,17 @@ void relay_rest(struct shard *shard, struct relay *relay, uint32_t ms) {
     timers_schedule(&shard->timers, &relay->alarm.timer, instant_after_ms(shard_now(shard), ms));
 }
 
-void relay_start_over(struct shard *shard, struct relay *relay, uint64_t excluded) {
-    relay->is_resting = false;
-    relay->tried = excluded;
+void relay_forget_tries(struct shard *shard, struct relay *relay) {
+    relay->tried = 0;
+    relay->is_seconded = false;
     relay->tries = 0;
     relay_take_new_id(shard, relay);
+}
+
+void relay_start_over(struct shard *shard, struct relay *relay, uint64_t excluded) {
+    relay->is_resting = false;
+    relay_forget_tries(shard, relay);
+    relay->tried = excluded;
     if (operation_place(&relay->operation) != PLACE_TARGET) {
         relay_try(shard, relay);
     } else if (!relay_send(shard, relay)) {
@@ -302,12 +314,14 @@ void relay_start_over(struct shard *shard, struct relay *relay, uint64_t exclude
 }
 
 void relay_try(struct shard *shard, struct relay *relay) {
-    struct operation operation = relay->operation;
     bool is_retry = relay->tries > 0;
     if (relay->tried == 0) {
         (void)relay_takes_later_ring(shard, relay); /* it may have waited for a leader */
     }
-    while (relay_has_tries_left(relay) && relay_left_ms(shard, relay) > relay->distance_ms) {
+    sloppy_decide(shard, relay);
+    const struct operation operation = relay->operation;
+    const bool may_send = !relay->repeats_set || !operation_needs_leader(&operation);
+    while (may_send && relay_has_tries_left(relay) && relay_left_ms(shard, relay) > relay->distance_ms) {
         int place = router_choose_owner(shard, relay->ring, &operation, relay->partition, relay->tried);
         if (place < 0 && relay_takes_later_ring(shard, relay)) {
             continue;
@@ -336,7 +350,9 @@ void relay_try(struct shard *shard, struct relay *relay) {
         timers_schedule(&shard->timers, &relay->alarm.timer, relay->deadline);
     } else if (relay_is_resending(relay)) {
         resending_wait(shard, relay, LEADER_SEARCH_MS);
-    } else if (relay->open == 0 && relay_expects_leader(shard, relay)) {
+    } else if (sloppy_awaits_opinion(shard, relay)) {
+        return;
+    } else if (relay->open == 0 && (relay_expects_leader(shard, relay) || relay_outwaits_start(shard, relay))) {
         relay_rest(shard, relay, LEADER_SEARCH_MS);
     } else if (relay_left_ms(shard, relay) > 0 && !may_be_done_twice(relay) &&
                relay_may_end_as_fallback(shard, relay)) {
@@ -372,7 +388,7 @@ static void let_go(struct shard *shard, const struct relay *relay, const struct 
     struct held_message held;
     struct buffer message = {0};
     struct view key = relay->operation.key;
-    if (result->outcome != OUTCOME_DONE || !held_message_decode(result->object, &shard->scratch, &held)) {
+    if (result->outcome != OUTCOME_DONE || !held_message_decode(result->object, &held)) {
         return;
     }
     settle_add(&message, &(struct settle_part){.hold = held.hold, .key = key});
@@ -414,22 +430,6 @@ void relay_to_replica(struct shard *shard, const struct operation *operation, co
         relay_allow_for_distance(shard, relay, region_serving(ring));
     }
     relay->deadline = instant_after_ms(relay->deadline, progress_pace_ms(relay->bytes.size));
-    if (operation_is_repeatable_write(operation)) {
-        relay_use_leases(shard, relay);
-    }
-    shard->router->forwarded++;
-    relay_try(shard, relay);
-}
-
-void router_forward_to(struct shard *shard, const struct operation *operation, const struct origin *origin,
-                       struct partition partition, struct member_index replica) {
-    const struct member_index *replicas = ring_preference(shard->ring, partition);
-    struct relay *relay = relay_new(shard, operation, origin, partition);
-    relay->deadline = instant_after_ms(relay->deadline, progress_pace_ms(relay->bytes.size));
-    relay->tried = UINT64_MAX;
-    for (uint32_t place = 0; place < ring_replica_count(shard->ring); place++) {
-        relay->tried ^= member_index_equal(replicas[place], replica) ? UINT64_C(1) << place : 0;
-    }
     shard->router->forwarded++;
     relay_try(shard, relay);
 }
@@ -475,8 +475,7 @@ static void relay_take_result(struct shard *shard, struct relay *relay, uint64_t
     struct operation operation = relay->operation;
     bool is_write = operation_is_write(&operation);
     relay_close(shard, relay, try);
-    bool needs_no_lock = is_disowned(relay) || origin_has(&relay->origin, REQUESTER_IS_BARRIER);
-    if (needs_no_lock && operation.kind == OPERATION_LOCK) {
+    if (is_disowned(relay) && operation.kind == OPERATION_LOCK) {
         let_go(shard, relay, result);
         relay_finish(shard, relay, result);
         return;
@@ -490,7 +489,7 @@ static void relay_take_result(struct shard *shard, struct relay *relay, uint64_t
     } else if (relay->open != 0) {
         return; /* another try may still succeed */
     } else if (result->outcome == OUTCOME_NOREPLICAS && !has_timed_out_there(shard, relay) &&
-               (!relay->is_uncertain || may_hedge(relay) || (operation_is_linearizable(&operation) && !is_write))) {
+               (!relay->is_uncertain || may_hedge(relay) || (operation_needs_leader(&operation) && !is_write))) {
         relay->met_full_disk = relay->met_full_disk || result->reason == REASON_DISK_FULL;
         if (relay_takes_later_ring(shard, relay)) {
             relay->tries = 1; /* whom it asked may be an owner no more */
@@ -506,7 +505,7 @@ static void relay_take_result(struct shard *shard, struct relay *relay, uint64_t
 /* A forwarded transaction can get more time to wait for its locks only here (transactions/lock_leases.h). */
 static bool takes_back_transaction(struct shard *shard, struct relay *relay, const struct result *result) {
     if (result->reason != REASON_LONG_QUEUE || result->outcome != OUTCOME_NOREPLICAS ||
-        relay->operation.kind != OPERATION_PROGRAM || relay->inquiry != NULL || relay->is_uncertain ||
+        relay->operation.kind != OPERATION_PROGRAM || relay->is_uncertain ||
         origin_client_has_left(&relay->origin, true)) {
         return false;
     }
@@ -518,9 +517,9 @@ static bool takes_back_transaction(struct shard *shard, struct relay *relay, con
 
 /* The deadline allows for one round trip to another region, but the search for the coordinator can take more: one to
  * each replica before an election, and one to each after it. A replica's refusal therefore gives its round trip back,
- * within the limit of a request (links/progress.h). Two deadlines of that limit remain for an inquiry. */
+ * within the limit of a request (links/progress.h). Two deadlines of that limit remain for sending again. */
 static void relay_allow_for_redirect(const struct shard *shard, struct relay *relay, const struct result *result) {
-    const bool is_redirect = result->reason == REASON_NOT_LEADER || reason_is_of_attempt(result->reason) ||
+    const bool is_redirect = reason_is_not_leader(result->reason) || reason_is_of_attempt(result->reason) ||
                              result->reason == REASON_DISK_FULL || result->reason == REASON_STORE_FAILED;
     const uint64_t trip_ms =
         is_redirect ? region_round_trip_ms(shard, region_serving(relay->ring), relay->partition) : 0;
@@ -547,7 +546,7 @@ static bool relay_confirms(struct shard *shard, struct relay *relay, const struc
     relay->may_not_confirm = true;
     relay_close(shard, relay, UINT64_MAX);
     if (!relay_is_resending(relay)) {
-        relay_close_attempt(shard, relay);
+        resending_close_attempt(shard, relay);
     }
     relay_start_over(shard, relay, 0);
     return false;
@@ -581,19 +580,18 @@ void router_on_result(struct shard *shard, const struct source *source, struct v
     if (!relay->by_mail) {
         relay_allow_for_redirect(shard, relay, &message.result);
     }
-    if (relay->is_leased) {
-        relay_take_leased_result(shard, relay, source->lane->peer->member, &message.result);
-        return;
-    }
     bool is_single = relay->by_mail || relay_inspects(relay, source->lane->peer->member);
     uint64_t try = is_single ? 0 : relay_open_try(relay, source->lane->peer->member);
+    if (try != 0) {
+        sloppy_note_result(relay, try, &message.result);
+    }
     if (try != 0 && !relay_confirms(shard, relay, peer, &message.result)) {
         return;
     }
     if (try != 0 && takes_back_transaction(shard, relay, &message.result)) {
         return;
     }
-    if ((is_single || try != 0) && relay_takes_attempt_result(shard, relay, &message.result)) {
+    if ((is_single || try != 0) && resending_takes_result(shard, relay, &message.result)) {
         return;
     }
     if (is_single) {
@@ -623,8 +621,7 @@ static bool may_be_done_yet(const struct shard *shard, const struct relay *relay
     struct operation operation = relay->operation;
     bool is_hold = operation.kind == OPERATION_LOCK || operation.kind == OPERATION_COMMIT_STEP;
     bool is_decided =
-        operation.kind == OPERATION_MERGE ||
-        (operation.kind == OPERATION_SETTLE && (operation.settle.is_decided || operation.settle.has_spare_record));
+        operation.kind == OPERATION_MERGE || (operation.kind == OPERATION_SETTLE && operation.settle.is_decided);
     return operation_is_write(&operation) && !is_hold && !is_decided && relay_left_ms(shard, relay) > 0 &&
            peer_is_silent(shard, member, relay->partition);
 }
@@ -642,11 +639,8 @@ void router_peer_lost(struct shard *shard, struct member_index member) {
     }
     for (size_t index = 0; index < count; index++) {
         struct relay *relay = relay_find(shard, ids[index]);
-        if (relay != NULL && relay->is_leased) {
-            relay_lose_leased_try(shard, relay, member);
-        } else if (relay != NULL && relay->attempt != NULL) {
-            relay_close(shard, relay, may_be_done_yet(shard, relay, member) ? 0 : UINT64_MAX);
-            relay_inquire(shard, relay);
+        if (relay != NULL && relay->attempt != NULL) {
+            resending_begin(shard, relay);
         } else if (relay != NULL && !may_be_done_yet(shard, relay, member)) {
             relay_lost(shard, relay, relay_open_try(relay, member));
         }
@@ -660,8 +654,7 @@ static bool relay_is_being_done(const struct shard *shard, const struct relay *r
     return relay->by_mail && shard_now(shard).ns < instant_after_ms(relay->deadline, most_ms).ns;
 }
 
-/* An inquiry or another copy would only add to the load. The relay waits a deadline longer than the coordinator does.
- */
+/* Another copy would only add to the load. The relay waits a deadline longer than the coordinator does. */
 static bool outlasts_deadline(struct shard *shard, struct relay *relay) {
     const uint64_t deadline_ms = shard->options.deadline_ms;
     struct operation *operation = &relay->operation;
@@ -684,15 +677,11 @@ static void on_alarm(struct shard *shard, struct alarm *alarm) {
         relay_start_over(shard, relay, 0);
         return;
     }
-    if (relay->is_leased) {
-        relay_advance_leased(shard, relay);
-        return;
-    }
     if (outlasts_deadline(shard, relay)) {
         return;
     }
     if (relay->attempt != NULL) {
-        relay_inquire(shard, relay);
+        resending_begin(shard, relay);
         return;
     }
     if (relay_is_being_done(shard, relay, &operation)) {
@@ -700,7 +689,7 @@ static void on_alarm(struct shard *shard, struct alarm *alarm) {
         return;
     }
     bool is_over = shard_now(shard).ns >= relay->deadline.ns;
-    relay->is_uncertain = relay->by_mail || relay->tries > 0;
+    relay->is_uncertain |= relay->by_mail || relay->tries > 0;
     if (!is_over && may_hedge(relay)) {
         relay_try(shard, relay);
     } else {
@@ -714,5 +703,6 @@ void router_figures(const struct shard *shard, const struct figure_list *list) {
     const struct router *router = shard->router;
     figure_count(list, VIEW("gramme_forwarded"), router->forwarded);
     figure_count(list, VIEW("gramme_forward_retries"), router->retried);
+    figure_count(list, VIEW("gramme_sloppy_requests"), router->sloppy);
     figure_count(list, VIEW("gramme_error_indoubt"), shard->coordinator->in_doubt + router->in_doubt);
 }

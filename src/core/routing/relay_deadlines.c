@@ -3,7 +3,6 @@
 #include "coordinator/long_reads.h"
 #include "coordinator/rerouting.h"
 #include "links/lane.h"
-#include "routing/relay_leases.h"
 #include "routing/relay_state.h"
 #include "routing/router.h"
 #include "wire/abandoned_message.h"
@@ -33,12 +32,13 @@ void router_on_still_working(struct shard *shard, const struct source *source, s
     uint64_t id;
     uint32_t extra_ms;
     struct relay *relay = message_decode_still_working(body, &id, &extra_ms) ? relay_find(shard, id) : NULL;
-    if (relay == NULL || relay->is_leased || relay->by_mail != (source->lane == NULL)) {
+    if (relay == NULL || relay->by_mail != (source->lane == NULL)) {
         return;
     }
     relay_renew(shard, relay, extra_ms);
     if (relay->deadline.ns > rerouting_limit(shard, &relay->operation).ns) {
-        relay->operation.first_try = (struct instant){0}; /* long work has no such limit, and an inquiry needs time */
+        relay->operation.first_try =
+            (struct instant){0}; /* long work has no such limit, and sending again needs time */
     }
     router_ask_for_time(shard, &relay->origin, extra_ms);
     if (relay->operation.kind == OPERATION_QUERY && long_read_is_abandoned(&relay->origin)) {
@@ -51,8 +51,7 @@ void router_on_still_working(struct shard *shard, const struct source *source, s
 
 static bool renew_for_queue(struct shard *shard, struct relay *relay, const struct lane *lane,
                             const struct message_lease *lease) {
-    if (relay->inquiry != NULL || relay_open_try(relay, lane->peer->member) == 0 ||
-        lease->lease_ms > relay->operation.deadline_ms ||
+    if (relay_open_try(relay, lane->peer->member) == 0 || lease->lease_ms > relay->operation.deadline_ms ||
         !rerouting_allows_waiting(shard, &relay->operation, &relay->origin, relay->began)) {
         return false;
     }
@@ -65,10 +64,6 @@ void relay_on_lease_renewal(struct shard *shard, const struct source *source, st
     struct message_lease lease;
     struct relay *relay = message_decode_lease(body, &lease) ? relay_find(shard, lease.operation) : NULL;
     if (relay == NULL || source->lane == NULL) {
-        return;
-    }
-    if (relay->is_leased) {
-        relay_renew_lease(shard, source, &lease);
         return;
     }
     struct buffer *output =

@@ -1,4 +1,4 @@
-/* The state of a relay, and the steps that its rules for retries share (relay_attempts.h, relay_leases.h).
+/* The state of a relay, and the steps that its rules for retries share (resending.h, sloppy.h).
  *
  * A *try* sends the operation to one node. A set of tries has a bit for each place in the preference list. */
 #ifndef GRAMME_CORE_ROUTING_RELAY_STATE_H
@@ -6,24 +6,10 @@
 
 #include "base/list.h"
 #include "base/map.h"
-#include "failover/attempts.h"
+#include "coordinator/attempts.h"
 #include "ring/ring.h"
 #include "shared/origin.h"
 #include "shared/shard_state.h"
-
-/* Except for `limit` and `success`, the fields describe the latest try of a repeatable write. */
-struct relay_lease {
-    struct instant limit; /* all tries together take no longer than one request may (links/progress.h) */
-    struct blob success;  /* the `struct result` of an earlier try, while the latest one can still write */
-    struct instant sent;
-    struct instant deadline; /* that the coordinator was given */
-    struct instant end;      /* with the margin; 0 once the try has been answered */
-    uint8_t copies;          /* enum known_copies */
-    bool is_renewed;
-    bool is_running_here;
-    bool is_last;
-    bool prefers_self; /* a try has timed out, or has met a node without memory */
-};
 
 struct relay {
     struct map_node node;
@@ -46,16 +32,15 @@ struct relay {
     uint32_t tries;
     uint64_t tried;
     uint64_t open;                /* the tries that are neither answered nor lost */
+    uint64_t non_voters;          /* the replicas whose latest answer has said so (sloppy.h) */
+    bool is_seconded;             /* another node has found no majority since the relay last started over */
+    bool repeats_set;             /* a leader may have applied it, so it can only be sloppy now */
     bool is_uncertain;            /* a try was lost or has ended in doubt, so it may have been applied */
     bool met_full_disk;           /* a replica has refused the write for that reason */
     bool is_resting;              /* until it looks for the partition's leader again */
     bool met_refusal;             /* of a repeated attempt, which more time would not change */
-    bool is_without_attempts;     /* its coordinator reaches no witness */
     bool may_not_confirm;         /* confirming.h */
-    bool is_leased;               /* the write is repeatable, so its tries have leases instead of attempts */
     struct open_attempt *attempt; /* of the latest try, or NULL */
-    struct inquiry *inquiry;      /* about that attempt, or NULL */
-    struct relay_lease lease;
 };
 
 static inline bool relay_is_resending(const struct relay *relay) {
@@ -75,6 +60,8 @@ bool relay_reaches_majority(const struct shard *shard, const struct relay *relay
 void relay_rest(struct shard *shard, struct relay *relay, uint32_t ms);
 /* Stops waiting for those tries. */
 void relay_close(struct shard *shard, struct relay *relay, uint64_t tries);
+/* Lets it ask all replicas again. */
+void relay_forget_tries(struct shard *shard, struct relay *relay);
 /* Lets the relay ask the replicas of the latest ring. Returns false if it has that ring, or has an open try. */
 bool relay_takes_later_ring(struct shard *shard, struct relay *relay);
 

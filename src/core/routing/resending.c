@@ -5,9 +5,27 @@
 #include "coordinator/rerouting.h"
 #include "links/progress.h"
 #include "routing/router.h"
+#include "routing/sloppy.h"
 
 /* After a refusal that the next copy would probably get too. */
 enum { REFUSAL_PAUSE_MS = 100 };
+
+void resending_open_attempt(struct shard *shard, struct relay *relay, struct operation *sent) {
+    ENSURE(relay->attempt == NULL || relay_is_resending(relay));
+    if (relay->attempt == NULL && relay->origin.kind != ORIGIN_NOBODY) {
+        relay->attempt = attempt_open(shard, sent, relay->partition);
+    }
+    if (relay->attempt != NULL) {
+        sent->attempt = relay->attempt->attempt;
+    }
+}
+
+void resending_close_attempt(struct shard *shard, struct relay *relay) {
+    if (relay->attempt != NULL) {
+        attempt_close(shard, relay->attempt);
+        relay->attempt = NULL;
+    }
+}
 
 /* A first try that took longer than its deadline was given more time for long work, which does not count. */
 static bool renew_deadline(struct shard *shard, struct relay *relay) {
@@ -21,14 +39,20 @@ static bool renew_deadline(struct shard *shard, struct relay *relay) {
     }
     const struct instant renewed =
         instant_after_ms(shard_now(shard), relay->operation.deadline_ms + pace_ms + relay->distance_ms);
-    relay->deadline.ns = max_u64(relay->deadline.ns, renewed.ns);
-    return true;
+    /* A pipeline's transaction has a long deadline, but each of its commands has the usual time limit. */
+    const struct instant limit =
+        operation_transaction(&relay->operation).is_impatient
+            ? instant_after_ms(relay->operation.first_try,
+                               DEADLINES_MOST * (uint64_t)shard->options.deadline_ms + pace_ms + relay->distance_ms)
+            : renewed;
+    relay->deadline.ns = max_u64(relay->deadline.ns, min_u64(renewed.ns, limit.ns));
+    return relay_left_ms(shard, relay) > 0;
 }
 
 /* A replica that has let the deadline pass is asked last. */
 void resending_begin(struct shard *shard, struct relay *relay) {
     const uint64_t late = relay_left_ms(shard, relay) == 0 ? relay->open : 0;
-    ENSURE(attempt_is_logged(&relay->attempt->attempt) && relay->inquiry == NULL);
+    ENSURE(relay->attempt != NULL);
     relay_close(shard, relay, UINT64_MAX);
     relay->attempt->attempt.is_repeated = true;
     relay->is_uncertain = true;
@@ -43,12 +67,12 @@ void resending_wait(struct shard *shard, struct relay *relay, uint32_t pause_ms)
     relay_close(shard, relay, UINT64_MAX);
     if (relay_left_ms(shard, relay) > 0 || (!relay->met_refusal && renew_deadline(shard, relay))) {
         relay_rest(shard, relay, (uint32_t)min_u64(pause_ms, relay_left_ms(shard, relay)));
-    } else {
+    } else if (!sloppy_repeats_set(shard, relay)) {
         relay_give_up(shard, relay);
     }
 }
 
-void resending_take_result(struct shard *shard, struct relay *relay, const struct result *result) {
+static void take_result(struct shard *shard, struct relay *relay, const struct result *result) {
     ENSURE(relay_is_resending(relay) && relay->open == 0);
     if (result->is_logged && result->outcome != OUTCOME_INDOUBT) {
         struct result reply = *result;
@@ -66,10 +90,39 @@ void resending_take_result(struct shard *shard, struct relay *relay, const struc
     }
 }
 
+/* A transaction that does not lock the partition of its attempt can run here without one. */
+static void take_refusal_of_attempt(struct shard *shard, struct relay *relay, const struct result *result) {
+    resending_close_attempt(shard, relay);
+    attempts_pass_horizon(shard, result->horizon);
+    if (result->reason == REASON_NO_RECEIPT && relay->operation.kind == OPERATION_PROGRAM) {
+        relay_run_transaction_here(shard, relay);
+    } else {
+        relay_start_over(shard, relay, 0);
+    }
+}
+
+bool resending_takes_result(struct shard *shard, struct relay *relay, const struct result *result) {
+    if (relay->attempt == NULL) {
+        return false;
+    }
+    relay_close(shard, relay, UINT64_MAX);
+    if (relay_is_resending(relay)) {
+        take_result(shard, relay, result);
+    } else if (result->outcome == OUTCOME_INDOUBT) {
+        resending_begin(shard, relay);
+    } else if (result->outcome == OUTCOME_NOREPLICAS && reason_is_of_attempt(result->reason)) {
+        take_refusal_of_attempt(shard, relay, result);
+    } else {
+        resending_close_attempt(shard, relay);
+        return false;
+    }
+    return true;
+}
+
 static void on_own_result(struct shard *shard, uint64_t id, const struct result *result) {
     struct relay *relay = relay_find(shard, id);
     if (relay != NULL) {
-        resending_take_result(shard, relay, result);
+        take_result(shard, relay, result);
     }
 }
 
@@ -90,7 +143,7 @@ void resending_try_here(struct shard *shard, struct relay *relay) {
 void resending_take_over(struct shard *shard, const struct operation *operation, const struct origin *origin,
                          struct open_attempt *attempt) {
     struct relay *relay = relay_new(shard, operation, origin, attempt->partition);
-    ENSURE(attempt_is_logged(&attempt->attempt));
+    ENSURE(attempt_exists(&attempt->attempt));
     relay->attempt = attempt;
     relay->began = attempt->began;
     relay->deadline = instant_after_ms(attempt->began, operation->deadline_ms);

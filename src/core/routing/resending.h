@@ -1,5 +1,5 @@
-/* Sends a write of a linearizable key again, with the same id, when its result is missing or in doubt. A leader whose
- * log has the id answers from that receipt, and any other applies the write (coordinator/repeats.h).
+/* Sends a write again, with the same id, when the result from its leader is missing or in doubt. A leader whose log
+ * has the id answers from that receipt, and any other applies the write (coordinator/repeats.h).
  *
  *     one copy --it is lost, late or in doubt--> repeated --+--> a result that is in the log: answered
  *                                                  ^   |    +--> behind the horizon, or out of time: INDOUBT
@@ -13,6 +13,10 @@
 
 #include "routing/relay_state.h"
 
+/* Gives `sent` the relay's attempt, which is opened first if the operation needs one. */
+void resending_open_attempt(struct shard *shard, struct relay *relay, struct operation *sent);
+/* Does nothing if the relay has no attempt. */
+void resending_close_attempt(struct shard *shard, struct relay *relay);
 /* Takes over a write that is in doubt at this leader. The relay closes the attempt. */
 void resending_take_over(struct shard *shard, const struct operation *operation, const struct origin *origin,
                          struct open_attempt *attempt);
@@ -23,7 +27,8 @@ void resending_take_over(struct shard *shard, const struct operation *operation,
 void resending_begin(struct shard *shard, struct relay *relay);
 /* This node is the relay's target. */
 void resending_try_here(struct shard *shard, struct relay *relay);
-void resending_take_result(struct shard *shard, struct relay *relay, const struct result *result);
+/* Returns false if the result is to be handled like that of a try without an attempt. */
+bool resending_takes_result(struct shard *shard, struct relay *relay, const struct result *result);
 /* Tries all replicas again after that pause, if there is time. */
 void resending_wait(struct shard *shard, struct relay *relay, uint32_t pause_ms);
 

@@ -1,13 +1,12 @@
 #include "routing/router.h"
 
-#include "coordinator/admission.h"
 #include "coordinator/consistency.h"
 #include "coordinator/coordinator.h"
 #include "coordinator/large_reads.h"
 #include "routing/read_batch.h"
 #include "coordinator/region_choice.h"
 #include "routing/relay.h"
-#include "handover/router_choice.h"
+#include "coordinator/router_choice.h"
 #include "coordinator/write_obstacle.h"
 #include "links/lane.h"
 #include "links/progress.h"
@@ -92,7 +91,7 @@ static void route_in_first_shard(struct shard *shard, const struct operation *op
 static void route_by_owner(struct shard *shard, const struct operation *operation, const struct origin *origin,
                            struct partition partition) {
     int place = router_choose_owner(shard, shard->ring, operation, partition, 0);
-    if (operation_is_linearizable(operation) && place < 0) {
+    if (operation_needs_leader(operation) && place < 0) {
         relay_to_replica(shard, operation, origin, partition, shard->ring); /* it may wait for a replica to be fit */
         return;
     }
@@ -133,7 +132,7 @@ void router_route_key(struct shard *shard, const struct operation *operation, co
     }
     if (!hopped) {
         route_by_owner(shard, operation, origin, partition);
-    } else if (operation_is_linearizable(operation) || router_may_take_over(shard, operation, partition)) {
+    } else if (operation_needs_leader(operation) || router_may_take_over(shard, operation, partition)) {
         coordinator_begin(shard, operation, origin, partition);
     } else if (load_fits_disk(shard, operation)) {
         origin_answer_outcome(shard, origin, OUTCOME_NOREPLICAS, "");
@@ -188,11 +187,10 @@ static struct partition partition_of(const struct shard *shard, const struct ope
 
 /* `hopped`: the operation came over a link, and may not go over another. */
 static void route(struct shard *shard, const struct operation *operation, const struct origin *origin, bool hopped) {
-    struct operation classified;
-    if (shard->has_leaders || operation->kind == OPERATION_ASK_LEADER) {
-        classified = consistency_classify(shard, operation);
-        operation = &classified;
-    }
+    struct operation classified = *operation;
+    classified.flags &= hopped ? UINT32_MAX : ~(uint32_t)OPERATION_WITHOUT_MAJORITY; /* each try decides again */
+    classified = consistency_classify(shard, &classified);
+    operation = &classified;
     const struct partition partition = partition_of(shard, operation);
     const enum operation_place place = operation_place(operation);
     const uint32_t to_shard = place == PLACE_FIRST_SHARD ? 0
@@ -227,7 +225,7 @@ static void route(struct shard *shard, const struct operation *operation, const 
         route_in_first_shard(shard, operation, origin, hopped);
     } else if (place == PLACE_THREAD || place == PLACE_HERE) {
         shard->up.serve(shard, operation, origin);
-    } else if (!read_batches_take(shard, operation, origin, partition, hopped)) {
+    } else if (hopped || !read_batches_take(shard, operation, origin, partition)) {
         router_route_key(shard, operation, origin, partition, hopped);
     }
 }
@@ -282,9 +280,6 @@ void router_on_operation(struct shard *shard, const struct source *source, struc
         message.placement_mark == ring_placement_mark(shard->ring, partition_of(shard, &message.operation));
     if (tagged.size > 0) {
         message_decode_operation_fields(tagged, &message);
-        shard->coordinator->arriving = message.has_copy ? &message : NULL;
-        shard->coordinator->arriving_by = source->lane;
     }
     route(shard, &message.operation, &origin, message.hopped);
-    shard->coordinator->arriving = NULL;
 }

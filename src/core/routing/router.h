@@ -7,12 +7,11 @@
  * An operation on its way elsewhere is a relay. If its target is slow or becomes unreachable:
  *
  * - A read also goes to another replica.
- * - A plain SET goes to another replica when its lease has ended (relay_leases.h).
- * - Any other write is an attempt (relay_attempts.h). An inquiry finds its reply, or allows another attempt.
- *   A write of a linearizable key is sent again with its id instead (resending.h).
- * - A write without an attempt, or whose inquiry fails, is in doubt. If its target is only silent, the reply waits for
- *   the deadline, so that the write cannot take effect after the client's next one.
- * - An operation on a linearizable key that no replica has taken is offered to all of them again, until one leads.
+ * - A write for a leader is sent again with its id (resending.h).
+ * - A sloppy write is in doubt. If its target is only silent, the reply waits for the deadline, so that the write
+ *   cannot take effect after the client's next one.
+ * - An operation that no replica has taken is offered to all of them again, until one leads or it becomes sloppy
+ *   (sloppy.h).
  * - A LOCK is answered as soon as its target is silent. Its relay stays, to release a lock that is granted later. */
 #ifndef GRAMME_CORE_ROUTING_ROUTER_H
 #define GRAMME_CORE_ROUTING_ROUTER_H
@@ -27,7 +26,7 @@ struct router {
     struct map relays; /* by request id */
     struct list active;
     struct pool relay_pool;
-    uint64_t forwarded, retried, in_doubt;
+    uint64_t forwarded, retried, in_doubt, sloppy;
 };
 
 enum { RELAY_PATIENCE_MS = 150 }; /* before a read is tried at another replica too */
@@ -40,13 +39,9 @@ void router_route(struct shard *shard, const struct operation *operation, const 
 /* Routes an operation that has been admitted at the shard of its key. `hopped`: another node forwarded it. */
 void router_route_key(struct shard *shard, const struct operation *operation, const struct origin *origin,
                       struct partition partition, bool hopped);
-/* For an operation on a linearizable key that this replica has taken, but cannot serve. */
+/* For an operation that this replica has taken, but cannot serve. */
 void router_route_again(struct shard *shard, const struct operation *operation, const struct origin *origin,
                         struct partition partition);
-
-/* Sends the operation to that replica of the partition, and to no other. */
-void router_forward_to(struct shard *shard, const struct operation *operation, const struct origin *origin,
-                       struct partition partition, struct member_index replica);
 
 /* Asks that member, or that other shard of this node, once and nobody else; who goes out of reach has not answered. */
 void router_ask_member(struct shard *shard, const struct operation *operation, const struct origin *origin,

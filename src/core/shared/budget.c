@@ -66,11 +66,14 @@ void budget_set_transaction_bytes(struct budget *budget, size_t bytes) {
     budget->locked_bytes = bytes + bytes / 8 + LIMIT_RESTORED_BYTES;
 }
 
+enum { LOG_RECORD_DIVISOR = 128, LOG_RECORD_BYTES_MIN = 1024 * 1024, LOG_RECORD_BYTES_MAX = 16 * 1024 * 1024 };
+
 struct budget budget_for(uint64_t memory_limit, uint32_t shard_count) {
     uint64_t limit = memory_limit == 0 ? UINT64_MAX : memory_limit;
     struct budget budget = {
         .reply_bytes = clamp(limit / REPLY_DIVISOR, REPLY_BYTES_MIN, LIMIT_OUTPUT_BYTES),
         .receipt_bytes = clamp(limit / RECEIPT_DIVISOR / shard_count, RECEIPT_BUDGET_MIN, RECEIPT_BUDGET_MAX),
+        .log_record_bytes = clamp(limit / LOG_RECORD_DIVISOR / shard_count, LOG_RECORD_BYTES_MIN, LOG_RECORD_BYTES_MAX),
         .command_bytes = clamp(limit / COMMAND_DIVISOR, COMMAND_BYTES_MIN, COMMAND_BYTES_MAX),
         .step_bytes = STEP_BYTES,
         .expiry_queue_bytes =

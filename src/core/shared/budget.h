@@ -25,6 +25,8 @@ struct budget {
     size_t outbox_bytes;
     /* Of the receipts that one shard keeps, beyond which it keeps only their ids. */
     size_t receipt_bytes;
+    /* Of the log records between two checkpoints. Most are then replaced before the WAL's segment is flushed. */
+    size_t log_record_bytes;
     /* For each of a shard's tables of client-side caching: tracked keys, watches, and expiries under prefixes.
      */
     size_t tracking_bytes;

@@ -51,25 +51,16 @@ struct shard_calls {
     void (*pass_expiries)(struct shard *shard, struct partition partition);
     /* Answers a question of a keyspace's switch (repair/equalizing.h). */
     bool (*switch_has_reached)(struct shard *shard, const struct message_question *message);
-    /* A member has become impaired, or has recovered (links/impairment.h). */
-    void (*impairment_changed)(struct shard *shard);
-    /* These three serve a handover (coordinator/admission.h, transactions/revocation.h). */
-    void (*survey_writes)(struct shard *shard);
-    void (*admit)(struct shard *shard, struct claim *claim);
-    void (*revoke)(struct shard *shard, const struct message_revoke *revoke);
-    /* Whether a proposed write still has to merge its delta into the key's copy (coordinator/proposals.h). */
-    bool (*is_proposing)(const struct shard *shard, struct view key);
+    /* Whether this replica's log has a write of the key (consensus/open_logs.h). */
+    bool (*log_writes_key)(const struct shard *shard, struct view key);
     /* What kept requests from stamping may be over. */
     void (*stamp_again)(struct shard *shard);
-    /* This shard has reached no member, and a connection is about to come back (links/lane.h). */
-    void (*returned)(struct shard *shard);
     /* A link of a peer ended or fell silent: whoever waits for an answer by it waits no longer. */
     void (*peer_lost)(struct shard *shard, struct member_index member);
     /* The answer to a put that this shard made to itself: a hint that became its own data, or a shipment. */
     void (*absorbed)(struct shard *shard, uint64_t request, enum answer_status status);
     /* Likewise for a write from this replica's log. */
     void (*merged)(struct shard *shard, uint64_t request, bool is_stored);
-    bool (*count_own_copy)(struct shard *shard, const struct waiting_write *stored); /* routing/relay_leases.h */
     /* That many replicas of another region have stored the PUT with this request id (regions/shipping.h). */
     void (*shipped)(struct shard *shard, uint64_t request, struct region region, uint32_t copies);
     /* This replica lost some of what it had of the partition. */
@@ -82,9 +73,6 @@ struct shard_calls {
     /* Takes over a write that is in doubt at this leader, together with its attempt (routing/resending.h). */
     void (*resend)(struct shard *shard, const struct operation *operation, const struct origin *origin,
                    struct open_attempt *attempt);
-    /* Brings the deltas that an inquiry has found to W nodes (transactions/commit/redo.h). */
-    void (*finish_write)(struct shard *shard, const struct operation *operation, struct view entries, uint64_t label,
-                         const struct origin *origin);
     /* Applies a script to a batch's draft, and frees the memory of that batch's scripts
      * (transactions/execution/single_key.h). */
     bool (*apply_script)(struct shard *shard, struct request *request, const struct copy *copy, struct draft *draft,
@@ -102,14 +90,8 @@ struct shard_calls {
     void (*reading)(struct shard *shard, struct view key, struct view object_bytes);
     /* A record has been stored with tree nodes of that generation (replica/collections/staging.h). */
     void (*generation_stored)(struct shard *shard, uint64_t generation);
-    /* Each of these two may send a request to another replica, and returns true if the request must not go on here:
-     * before it starts, and when its read waits for a slow catch-up (routing/delegation.h). */
-    bool (*intercept_start)(struct shard *shard, struct request *request);
-    bool (*intercept_lagging)(struct shard *shard, struct request *request, struct member_index ahead);
-    /* For the answer to another replica's read (routing/delegation.h, coordinator/commit_waits.h). */
-    bool (*has_delegated_lock)(const struct shard *shard, struct partition partition, struct view key);
+    /* For the answer to a batched read (coordinator/key_lock.h, consensus/open_logs.h). */
     bool (*is_key_held)(const struct shard *shard, struct view key);
-    /* For the answer to a batched read (consensus/open_logs.h). */
     bool (*log_may_be_ahead)(const struct shard *shard, struct partition partition, uint64_t placement_mark,
                              struct view key, const struct peer *asker);
     /* Begins an OPERATION_UPKEEP on the key, unless one is under way. */
@@ -152,7 +134,6 @@ struct shard {
     bool bound_pending; /* a new clock bound is on its way to the disk */
     struct hybrid_time bound_wanted;
     struct instant bound_wanted_at;
-    bool has_leaders;         /* keyspace_table_has_leaders() */
     bool is_leaving;          /* see links/leaving.h */
     bool has_watchers;        /* client caches may depend on this replica */
     bool has_prefix_watchers; /* ... in BCAST mode */
@@ -225,7 +206,6 @@ struct shard {
     struct horizons *horizons;
     struct absences *absences;
     struct change_times *change_times;
-    struct change_times *early_merges; /* those changes that came straight from a redo record */
     struct cache_index *cache_index;
     struct eviction *eviction;
     struct informed *informed;
@@ -256,16 +236,11 @@ struct shard {
     struct commits *commits;
     struct participants *participants;
     struct attempts *attempts;
-    struct receipts *receipts;
-    struct witnessings *witnessings;
-    struct inquiries *inquiries;
     struct router *router;
     struct coordinator *coordinator;
-    struct handovers *handovers;
     struct waits *waits;
     struct held_replies *held_replies;
     struct woken_clients *woken_clients;
-    struct item_leases *item_leases;
     struct runners *runners;
     struct atomic_batches *atomic_batches;
     struct bundle *bundle;

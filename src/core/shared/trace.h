@@ -9,12 +9,10 @@
 enum trace_kind {
     TRACE_STAMPED,           /* a coordinator made a dot: key, dot, object as it wrote it */
     TRACE_PROPOSED,          /* the draft of a batch that is not stored yet; a STAMPED follows for each of its writes */
-    TRACE_UNSTAMPED,         /* nobody has taken what was proposed: key, dot: the first; as if it had not been */
     TRACE_STORED,            /* a replica wrote an object it merged: key, object */
     TRACE_REPAIRED,          /* a read sent its merged object to a stale replica: key, peer */
     TRACE_SYNCED,            /* a sync shipped an object to another region: key, peer */
     TRACE_UNREAD,            /* a write goes on though too few owners can be read: key */
-    TRACE_SECOND_ROUND,      /* replicas named what they keep: the SET is stamped again */
     TRACE_LINK_UP,           /* peer */
     TRACE_LINK_DOWN,         /* peer; text: why */
     TRACE_LINK_RELAYED,      /* peer; text: the address of the relay (links/path.h) */
@@ -51,8 +49,6 @@ enum trace_kind {
     TRACE_SUSPECTED,         /* this node's detector suspects peer; text: why that was to be expected, if it was */
     TRACE_DIED,              /* this node's detector holds peer for dead; text: likewise */
     TRACE_REFUTED,           /* peer, suspected or dead until now, lives */
-    TRACE_CLAIM_OVERDUE,     /* a claim goes ahead without the answer of peer: dot.n: the partition */
-    TRACE_PROPOSAL_IN_DOUBT, /* a coordinator gives up a write that a witness may have accepted: key */
     /* Redo records (transactions/commit/redo.h). The dot of the first five is the record's id. */
     TRACE_REDO_SENT,     /* its transaction begins to store it */
     TRACE_REDO_STORED,   /* a keeper has written all its pieces, which may not be durable yet */
@@ -63,10 +59,12 @@ enum trace_kind {
     TRACE_REDO_MERGE,    /* a coordinator is about to merge a delta: key, object */
     TRACE_DRAFTED,       /* a transaction has incremented its copy of a counter: key, object, dot */
     TRACE_EXPIRY_SET,    /* a coordinator is about to store an EXPIRE, which has no dot: key, object */
-    /* Linearizable keys (consensus/leader.h). */
-    TRACE_VOTED,    /* this replica has granted the peer's ELECT or taken its changes, perhaps not yet durably */
-    TRACE_AGREED,   /* this leader's commit index has advanced */
-    TRACE_PREPARED, /* a leader has appended the entry of a transaction */
+    /* Logs (consensus/leader.h). */
+    TRACE_VOTED,          /* this replica has granted the peer's ELECT or taken its changes, perhaps not yet durably */
+    TRACE_AGREED,         /* this leader's commit index has advanced */
+    TRACE_PREPARED,       /* a leader has appended the entry of a transaction */
+    TRACE_SLOPPY,         /* a request stops looking for a leader: key; dot.n: how many nodes had to find no majority */
+    TRACE_PREPARED_DELTA, /* one delta of that entry, which may yet be aborted: key, object */
 };
 
 struct trace_record {

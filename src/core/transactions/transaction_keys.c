@@ -3,6 +3,7 @@
 #include "coordinator/locks.h"
 #include "coordinator/region_choice.h"
 #include "ring/database.h"
+#include "shared/leader_region.h"
 #include "shared/shard_state.h"
 #include "version/object_codec.h"
 #include "wire/operation_cost.h"
@@ -46,17 +47,15 @@ static void link_in_partition(struct shard *shard, struct transaction_key *key) 
     key->first_in_partition->last_in_partition = key;
 }
 
-/* Ordinary keys must commit without a majority, and leaders ask only their own region for an outcome. */
+/* Leaders ask only their own region for an outcome. */
 static void note_consistency(const struct shard *shard, struct transaction *transaction, struct view name) {
     const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, name);
     const bool is_linearizable = keyspace_is_linearizable(keyspace);
     const struct transaction_key *first = CONTAINER_OF(list_first(&transaction->keys), struct transaction_key, link);
     transaction->meets_switch = transaction->meets_switch || keyspace_switches_key(keyspace, name);
-    if (transaction->key_count == 0) {
-        transaction->is_linearizable = is_linearizable;
-    } else if (is_linearizable != transaction->is_linearizable ||
-               (is_linearizable &&
-                region_choose_for_lock(shard, name) != region_choose_for_lock(shard, blob_view(&first->name)))) {
+    transaction->is_linearizable = is_linearizable || (transaction->key_count > 0 && transaction->is_linearizable);
+    if (transaction->key_count > 0 && transaction->is_linearizable &&
+        region_choose_for_lock(shard, name) != region_choose_for_lock(shard, blob_view(&first->name))) {
         transaction->is_mixed = true;
     }
 }
@@ -79,9 +78,7 @@ struct transaction_key *transaction_keys_add(struct shard *shard, struct transac
     list_push_back(keys, &key->link);
     if (!is_question) {
         link_in_partition(shard, key);
-        if (shard->has_leaders) {
-            note_consistency(shard, transaction, name);
-        }
+        note_consistency(shard, transaction, name);
         transaction->unasked = transaction->unasked == NULL ? &key->link : transaction->unasked;
         transaction->key_count++;
         transaction->work_ns += COST_LOCK_NS;
@@ -117,7 +114,7 @@ struct held_message transaction_key_decode(const struct transaction_key *key, st
                                            struct object *ret_object) {
     struct held_message held;
     *ret_object = object_empty();
-    bool is_valid = held_message_decode(blob_view(&key->held), arena, &held) &&
+    bool is_valid = held_message_decode(blob_view(&key->held), &held) &&
                     (held.object.size == 0 || object_decode(held.object, arena, ret_object));
     ENSURE(is_valid);
     return held;

@@ -147,7 +147,7 @@ struct transaction {
     struct blob events;    /* the keyspace events of that run */
     bool is_asking;        /* answers that come now are looked at when all requests have been sent */
     bool must_restart;     /* a lock has ended */
-    bool is_linearizable;  /* its first key is */
+    bool is_linearizable;  /* one of its keys is */
     bool is_mixed;         /* another key has a different consistency or home, so it must be refused */
     bool meets_switch;     /* a key's keyspace is switching, so keys that seem mixed may not be */
     bool is_in_doubt;
@@ -165,6 +165,11 @@ struct transaction {
     struct transaction_key *destination; /* of the transfer */
     uint32_t transfers;                  /* how many it has begun */
 };
+
+/* Whether it commits through the logs, and not with a redo record. The answer is final when all its keys are locked. */
+static inline bool transaction_is_logged(const struct transaction *transaction) {
+    return transaction->key_count > 0 && !transaction->commit.is_sloppy;
+}
 
 /* A transaction that is only a recipe counts as one command on its one key. */
 bool transaction_decode_message(const struct operation *operation, struct arena *arena,

@@ -7,7 +7,7 @@
 #include "transactions/execution/snapshots.h"
 #include "transactions/transaction_group.h"
 #include "transactions/transactions.h"
-#include "wire/attempt_message.h"
+#include "wire/receipt.h"
 
 enum {
     GROUP_KEYS_MAX = 2048, /* each member's keys count */
@@ -303,9 +303,7 @@ static bool may_share(const struct shard *shard, const struct group_member *memb
 /* One commit leaves its receipts in one place (transaction_receipts.h). */
 static bool shares_receipts(const struct shard *shard, const struct operation *first, const struct operation *other) {
     return first == NULL || !attempt_exists(&other->attempt) ||
-           (attempts_share_witnesses(&first->attempt, &other->attempt) &&
-            ring_partition_of_key(shard->ring, first->key).value ==
-                ring_partition_of_key(shard->ring, other->key).value);
+           ring_partition_of_key(shard->ring, first->key).value == ring_partition_of_key(shard->ring, other->key).value;
 }
 
 static bool may_join(const struct shard *shard, const struct transaction_group *group,

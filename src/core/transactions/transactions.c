@@ -5,7 +5,6 @@
 #include "coordinator/large_writes.h"
 #include "coordinator/region_choice.h"
 #include "coordinator/rerouting.h"
-#include "handover/lock_breaks.h"
 #include "routing/read_batch.h"
 #include "routing/router.h"
 #include "coordinator/write_scope.h"
@@ -38,8 +37,8 @@ enum { LOCK_WINDOW = 256 };
 enum { KEYS_FREED_AT_ONCE = 1024 };
 
 #define MIXED_KEYS_ERROR                                                                                               \
-    "ERR linearizable keys cannot be used atomically with eventually consistent keys, or with keys of another home "   \
-    "region; nothing was written. Put all the keys into linearizable keyspaces with one home"
+    "ERR linearizable keys cannot be used atomically with keys of another home region; nothing was written. Give all " \
+    "the keys one home"
 
 static bool take_turn(struct shard *shard);
 static void repeat_without_guesses(struct shard *shard, struct transaction *failed);
@@ -426,6 +425,11 @@ static void begin_transfer(struct shard *shard, struct transaction *transaction,
         !transfer_resume(shard, transaction->transfer, locks, transaction->chance.wall)) {
         drop_transfer(transaction);
     }
+    if (attempt_exists(&transaction->operation.attempt)) { /* no log would have its receipt */
+        end_with_result(shard, transaction,
+                        (struct result){.outcome = OUTCOME_NOREPLICAS, .reason = REASON_NO_RECEIPT});
+        return;
+    }
     if (transaction->transfer == NULL && transaction->transfers++ == TRANSFERS_MAX) {
         end_with(
             shard, transaction, OUTCOME_REFUSED,
@@ -495,7 +499,8 @@ static void finish_run(struct shard *shard, struct transaction *transaction) {
     }
     drop_transfer(transaction); /* of an earlier attempt, when the source was larger */
     transaction->published = blob_copy(&shard->blobs, buffer_view(&execution->published));
-    if (execution->run.written_bytes == 0 && transaction->published.size == 0 && !transaction->is_linearizable) {
+    if (execution->run.written_bytes == 0 && transaction->published.size == 0 &&
+        (!transaction_is_logged(transaction) || transaction_is_snapshot(transaction))) {
         end_done(shard, transaction);
     } else {
         transaction_run_end(transaction);
@@ -561,6 +566,8 @@ static bool check_limits(struct shard *shard, struct transaction *transaction) {
         end_refused(shard, transaction, REASON_NONE, VIEW(SWITCHING_ERROR));
     } else if (transaction->is_mixed) {
         end_refused(shard, transaction, REASON_MIXED_KEYS, VIEW(MIXED_KEYS_ERROR));
+    } else if (transaction->is_linearizable && transaction->commit.is_sloppy) {
+        end_with(shard, transaction, OUTCOME_NOREPLICAS, (struct view){0});
     } else if (transaction->read_bytes + transaction->postponed_bytes > shard->load.budget.transaction_bytes) {
         end_refused(shard, transaction, REASON_LIMIT, VIEW(LIMIT_ERROR_TRANSACTION_MEMORY));
     } else if (transaction->failure != OUTCOME_DONE) {
@@ -616,7 +623,7 @@ static void go_on_committing(struct shard *shard, struct transaction *transactio
         end_done(shard, transaction);
         break;
     case COMMIT_IN_DOUBT:
-        if (!transaction->is_linearizable && transaction->commit.stage != STAGE_PROPOSING) {
+        if (!transaction_is_logged(transaction)) {
             publish_events(shard, transaction);
         }
         end_with(shard, transaction, OUTCOME_INDOUBT, (struct view){0});
@@ -669,15 +676,6 @@ static void go_on(struct shard *shard, struct transaction *transaction) {
     }
 }
 
-/* Unlocking can make the answers arrive that the transaction is waiting for. */
-void transactions_unlock_early(struct shard *shard, struct transaction *transaction) {
-    ENSURE(transaction->must_restart && !transaction->is_asking);
-    transaction->is_asking = true;
-    transaction_unlock_all(shard, transaction);
-    transaction->is_asking = false;
-    go_on(shard, transaction);
-}
-
 /* All ready transactions share each slice, so other clients wait no longer if there are many. */
 static bool take_turn(struct shard *shard) {
     struct list *ready = &shard->transactions->ready;
@@ -709,7 +707,7 @@ static void take_held(struct shard *shard, struct transaction_key *key, const st
     struct transaction *transaction = key->transaction;
     struct held_message held;
     struct object object;
-    bool is_held = result->outcome == OUTCOME_DONE && held_message_decode(result->object, &shard->scratch, &held) &&
+    bool is_held = result->outcome == OUTCOME_DONE && held_message_decode(result->object, &held) &&
                    (held.object.size == 0 || object_decode(held.object, &shard->scratch, &object));
     key->state = KEY_FREE;
     if (is_held) {
@@ -720,7 +718,7 @@ static void take_held(struct shard *shard, struct transaction_key *key, const st
         transaction->sole_holders |= result->sole_holders;
         key->hold = held.hold;
         key->holder = held.holder;
-        transaction_commit_note_lock(key, &held, result);
+        transaction_commit_note_lock(shard, key, &held, result);
         key->absent_since = result->absent_since;
         key->has_blocked = result->reason == REASON_HAS_BLOCKED;
         key->state = KEY_HELD;
@@ -806,8 +804,6 @@ static void end_transfer_round(struct shard *shard, struct transaction *transact
     } else if (state == TRANSFER_FINISHED) {
         transaction->commit.has_transferred = true;
         transaction->phase = PHASE_LOCKING;
-        transaction->must_restart = false;                     /* a revocation has come too late */
-        transaction->commit.breaks = lock_breaks_count(shard); /* the holders have confirmed the locks in each round */
     } else if (state == TRANSFER_LOST_LOCKS || transaction->must_restart) {
         transaction->must_restart = true;
         rest_and_restart(shard, transaction);

@@ -37,8 +37,6 @@
 void transactions_init(struct shard *shard);
 void transactions_release(struct shard *shard);
 struct transaction;
-/* Unlocks the keys of a transaction that must restart, while it still waits for answers. */
-void transactions_unlock_early(struct shard *shard, struct transaction *transaction);
 
 /* Takes an operation with TRAIT_TRANSACTION. */
 void transactions_begin(struct shard *shard, const struct operation *operation, const struct origin *origin);

@@ -80,6 +80,7 @@ struct front_port binding_port(struct binding *binding, const struct front_drive
         .placement = placement,
         .information = information,
         .keyspace_table = keyspace_table,
+        .has_leaders = true,
         .keyspaces = keyspaces,
         .least_write_quorum = least_write_quorum,
     };

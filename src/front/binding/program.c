@@ -5,7 +5,10 @@
 #include "front/ordering/push_series.h"
 #include "front/scripts/scripted.h"
 #include "front/state.h"
+#include "orset/print.h"
+#include "ring/database.h"
 #include "script/script.h"
+#include "version/object_codec.h"
 #include "wire/limit_errors.h"
 #include "wire/listing_message.h"
 #include "wire/resp_writer.h"
@@ -365,6 +368,24 @@ static void run_batch(struct running *running, struct buffer *reply) {
     }
 }
 
+static bool meets_new_items(const struct program_call *call) {
+    const struct script_message *message = call->message;
+    for (size_t i = 0; message->kind == SCRIPT_COMMAND && i < message->argument_count && i < message->key_count; i++) {
+        struct reader reader = reader_of(message->arguments[i]);
+        const uint64_t arrival_ms = read_u64(&reader);
+        const struct operation read = {.kind = OPERATION_READ,
+                                       .key = database_stored(message->database, message->keys[i], call->memory)};
+        const struct result result = arrival_ms != 0 ? execution_apply(call->execution, &read) : (struct result){0};
+        struct object object;
+        if (result.outcome == OUTCOME_DONE && result.object.size > 0 &&
+            object_decode(result.object, call->memory, &object) && object_has_live(&object, call->wall) &&
+            hybrid_time_wall(object_last_write(&object)).ms >= arrival_ms) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* ---- one run ---- */
 
 /* The statistics and the report count only if the run has finished, because another may follow. */
@@ -427,6 +448,8 @@ static void run_program(void *self, const struct program_call *call) {
         buffer_append_view(call->reply, message->protocol == 3 ? VIEW("_\r\n") : VIEW("*-1\r\n"));
     } else if (is_lua(message)) {
         (void)run_script(&running, call->message, call->reply);
+    } else if (meets_new_items(call)) {
+        buffer_append_view(call->reply, VIEW(NEW_ITEMS_REPLY));
     } else {
         run_batch(&running, call->reply);
     }

@@ -3,8 +3,9 @@
 #include "base/float_text.h"
 #include "base/mutant.h"
 #include "front/transactions/joint.h"
-#include "front/key_consistency.h"
+#include "ring/database.h"
 #include "types/type_call.h"
+#include "wire/script_message.h"
 
 struct blocking blocking_for(const struct call *call, uint64_t time_ns, enum value_type kind) {
     const struct batch *batch = call->session->batch;
@@ -12,7 +13,6 @@ struct blocking blocking_for(const struct call *call, uint64_t time_ns, enum val
     return (struct blocking){
         /* Nobody waits inside EXEC. */
         .may_wait = !call->session->is_on_copies && (batch == NULL || !batch->is_running),
-        .has_linearizable_key = call_has_linearizable_key(call),
         .kind = kind,
         .own_keys = call->session->filled_keys,
         .until = {is_for_ever ? 0 : call->turn->now.ns + time_ns},
@@ -48,10 +48,9 @@ bool blocking_skips_reply(struct answer *answer) {
     return blocking_of(answer->pending)->turn > 0 && answer->result->reason == REASON_WRONG_TYPE;
 }
 
-uint32_t blocking_step_flags(const struct answer *answer, bool has_lease) {
+uint32_t blocking_step_flags(const struct answer *answer) {
     const struct blocking *blocking = blocking_of(answer->pending);
-    const bool has_key = has_lease && answer->front->options.ordering == ORDERING_STRICT;
-    return has_key || blocking->must_report || blocking->woken_by != 0 ? OPERATION_FOR_MOVE : 0;
+    return blocking->must_report || blocking->woken_by != 0 ? OPERATION_FOR_MOVE : 0;
 }
 
 /* ---- joint commands ---- */
@@ -68,12 +67,45 @@ void blocking_make_joint(struct call *call, struct pending *pending) {
     blocking_of(pending)->is_joint = true;
 }
 
+/* An addition in the same millisecond counts as new, unless that could drop the commands behind this one. Returns 0 if
+ * nothing on that key counts as new. */
+static uint64_t arrival_ms(const struct answer *answer, struct view key) {
+    const struct blocking *blocking = blocking_of(answer->pending);
+    const struct session *session = answer->pending->session;
+    const bool is_first_try = blocking->may_wait && blocking->turn == 0 && !blocking->has_met_new_items;
+    return is_first_try && session != NULL && (blocking->own_keys & key_bit(key)) == 0
+               ? session->last_input_wall.ms + (session->has_more ? 1 : 0)
+               : 0;
+}
+
+/* A move takes only from its first key. */
+static struct view with_arrivals(const struct answer *answer, struct view payload) {
+    struct script_message message;
+    const bool is_valid = script_message_decode(payload, answer->arena, &message);
+    ENSURE(is_valid);
+    struct view *arrivals = ARENA_ARRAY(answer->arena, struct view, message.key_count);
+    message.arguments = arrivals;
+    message.argument_count = blocking_of(answer->pending)->is_move ? 1 : message.key_count;
+    for (size_t i = 0; i < message.argument_count; i++) {
+        const uint64_t ms =
+            htole64(arrival_ms(answer, database_stored(message.database, message.keys[i], answer->arena)));
+        arrivals[i] = arena_copy(answer->arena, view_of(&ms, sizeof(ms)));
+    }
+    buffer_clear(&answer->front->encoding);
+    script_message_encode(&answer->front->encoding, &message);
+    return arena_copy(answer->arena, buffer_view(&answer->front->encoding));
+}
+
 struct operation blocking_joint_attempt(const struct answer *answer) {
+    const struct blocking *blocking = blocking_of(answer->pending);
     struct reader reader = reader_of(arena_copy(answer->arena, blob_view(&answer->pending->rest)));
     struct operation operation;
     const bool is_valid = operation_decode(&reader, &operation);
     ENSURE(is_valid);
-    operation.flags |= blocking_step_flags(answer, false);
+    operation.flags |= blocking_step_flags(answer);
+    if (blocking->may_wait && blocking->turn == 0 && !blocking->has_met_new_items && blocking->kind != VALUE_ENTRY) {
+        operation.value = with_arrivals(answer, operation.value);
+    }
     return operation;
 }
 
@@ -115,19 +147,15 @@ bool blocking_check_abandoned(const struct front *front, struct pending *pending
     return blocking->is_abandoned;
 }
 
-/* An addition in the same millisecond counts as new, unless that could drop the commands behind this one. */
 void blocking_set_arrival(const struct answer *answer, struct operation *operation) {
-    const struct blocking *blocking = blocking_of(answer->pending);
-    const struct session *session = answer->pending->session;
-    if (blocking->may_wait && blocking->turn == 0 && !blocking->has_met_new_items && session != NULL &&
-        (blocking->own_keys & key_bit(operation->key)) == 0) {
-        ENSURE(operation->kind == OPERATION_UPDATE);
-        operation->update.arrival_ms = session->last_input_wall.ms + (session->has_more ? 1 : 0);
-    }
+    ENSURE(operation->kind == OPERATION_UPDATE);
+    operation->update.arrival_ms = arrival_ms(answer, operation->key);
 }
 
 bool blocking_note_new_items(const struct answer *answer) {
-    const bool has_met = answer->result->reason == REASON_NEW_ITEMS;
+    const bool has_met =
+        answer->result->reason == REASON_NEW_ITEMS ||
+        (blocking_of(answer->pending)->is_joint && view_equal(answer->result->object, VIEW(NEW_ITEMS_REPLY)));
     blocking_of(answer->pending)->has_met_new_items |= has_met;
     return has_met;
 }
@@ -170,12 +198,6 @@ static void gather_told(struct answer *answer) {
     answer->pending->option = is_unwanted && (is_there || has_place) && answer->result->outcome == OUTCOME_DONE ? 1 : 0;
     if (went_on) {
         return;
-    }
-    if (!blocking->has_linearizable_key && key_is_linearizable(front, blob_view(&answer->pending->key))) {
-        /* The keyspace has been switched, and the command's steps are not safe there. */
-        answer_count_failure(&(struct answer){.front = front, .pending = pending}, OUTCOME_BUSY, (struct view){0});
-        blocking->is_over = true;
-        is_there = true;
     }
     blocking->left--;
     blocking->must_report = blocking->must_report || is_reply(answer->result, WAIT_WOKEN_FOR_MOVE);

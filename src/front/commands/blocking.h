@@ -9,7 +9,7 @@
  * From its first sleep on the session is blocked, as CLIENT LIST and INFO tell it. It begins no other command. A
  * command whose node has no room for its questions ends with -BUSY.
  *
- * A command on several linearizable keys is *joint*: each of its attempts is one transaction on all of them.
+ * A command on several keys is *joint*: each of its attempts is one transaction on all of them.
  *
  * A command is *abandoned* if its client has hung up and it has blocked, or might have blocked had it run on arrival.
  * So is the last command of a client that is gone. It then takes nothing and has no reply, and the commands behind it
@@ -28,7 +28,6 @@ struct blocking {
     bool has_place;   /* a key's coordinator keeps its place in line until it asks again */
     bool is_renewing; /* its waits have ended without news, so it need not try the keys before it asks again */
     bool is_move;     /* BLMOVE or BRPOPLPUSH */
-    bool has_linearizable_key;
     bool is_joint;
     bool is_over;           /* its time, or somebody ended it (CLIENT UNBLOCK), ... */
     bool is_refused;        /* ... with an error */
@@ -87,7 +86,7 @@ bool blocking_note_new_items(const struct answer *answer);
 bool blocking_skips_reply(struct answer *answer);
 
 /* Flags to add to each operation of the command. They let it pass the requests that wait for this command. */
-uint32_t blocking_step_flags(const struct answer *answer, bool has_lease);
+uint32_t blocking_step_flags(const struct answer *answer);
 
 static inline bool blocking_owes_report(const struct blocking *blocking) {
     return blocking->must_report || blocking->is_abandoned || blocking->has_place || blocking->woken_by != 0;

@@ -81,12 +81,6 @@ void run_getrange(struct call *call); /* SUBSTR too */
 /* msetnx.c */
 void run_msetnx(struct call *call);
 
-/* moves.c: what gramme.offer replied, in scratch memory. False: there was no item, or an error. */
-bool offer_read(struct answer *answer, struct view *ret_position, struct view *ret_bytes);
-/* What becomes of that item: gramme.take, or else gramme.leave. */
-struct operation offer_settle(struct answer *answer, struct view key, struct view position, struct view digest,
-                              bool takes);
-
 /* reads.c */
 void run_xread(struct call *call);
 

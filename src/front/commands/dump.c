@@ -207,7 +207,7 @@ static struct operation write_of(const struct call *call, const struct restored 
 static bool needs_leaders_time(const struct call *call, const struct restore_options *options,
                                const struct restored *restored) {
     const struct collection *collection = restored->value.collection;
-    return restored->expires_at_ms != 0 && !options->is_absolute && call_has_linearizable_key(call) &&
+    return restored->expires_at_ms != 0 && !options->is_absolute && call_needs_leader(call) &&
            call->arguments[3].size < LIMIT_VALUE_BYTES / 2 && (collection == NULL || !uses_recipe(collection));
 }
 

@@ -83,7 +83,7 @@ static void begin(struct call *call, const struct pending_kind *kind, struct cha
     chain->is_of_cluster = call_is_for_cluster(call) || chain->question == LISTING_SLOT;
     chain->database = call->session->database;
     chain->budget = pattern_budget_for(pattern);
-    chain->awaits_barrier = front_has_linearizable_keys(front) && (chain->cursor == 0 || chain->is_random);
+    chain->awaits_barrier = front_has_leaders(front) && (chain->cursor == 0 || chain->is_random);
     struct pending *pending = pending_begin(front, call->session, kind, 1);
     pending->extra = blob_take(&front->blobs, sizeof(*chain) + pattern.size);
     memcpy(pending->extra.data, chain, sizeof(*chain));

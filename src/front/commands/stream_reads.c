@@ -219,7 +219,7 @@ static bool ask_next_key(struct answer *answer, struct reads *reads, struct oper
     const struct read_key *key = &reads->keys[reads->next];
     *ret_operation = (struct operation){
         .kind = has_group(reads) && !is_checking ? OPERATION_UPDATE : OPERATION_QUERY,
-        .flags = blocking_step_flags(answer, false),
+        .flags = blocking_step_flags(answer),
         .key = arena_copy(answer->arena, key->key),
         .value = is_checking ? check_command(answer, key, reads->blocking.turn > 0)
                              : read_command(answer, key, reads->options.limit),

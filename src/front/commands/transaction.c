@@ -219,6 +219,15 @@ void run_exec(struct call *call) {
         call_error(call, VIEW("EXECABORT Transaction discarded because of previous errors."));
         return;
     }
+    const struct command *barrier = session->watched_count > 0 ? batch_barrier_before_write(call) : NULL;
+    if (barrier != NULL) {
+        session_end_batch(call->front, session);
+        watched_clear(session);
+        CALL_ERROR_OF(call, VIEW("EXECABORT Transaction discarded because WATCH cannot protect the writes after '"),
+                      view_of_string(barrier->parent != NULL ? barrier->parent : barrier->name),
+                      VIEW("'. Send that command before MULTI or after EXEC"));
+        return;
+    }
     if (batch->has_writes && front_holds(call->front, true)) {
         call_wait_for_pause(call);
         return;

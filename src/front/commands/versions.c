@@ -3,6 +3,7 @@
  * seen and leaves the rest, and is answered with the context to write with next. GRAMME.HGET and GRAMME.HSET do the
  * same for a field of a hash, whose contexts are of that field alone. */
 #include "front/commands/commands.h"
+#include "front/key_consistency.h"
 #include "types/collection.h"
 #include "types/type_call.h"
 #include "version/object_codec.h"
@@ -125,7 +126,9 @@ static void finish_hget(struct answer *answer) {
 
 static const struct pending_kind hget_kind = {.finish = finish_hget};
 
+/* A leader compares and repairs R copies only for a read that names R. */
 static bool read_read_options(struct call *call, size_t first, struct operation *operation) {
+    operation->read_quorum = key_leader_read_quorum(call->front, operation->key);
     for (size_t i = first; i < call->count; i += 2) {
         bool is_primary = call_is(call, i, VIEW("pr"));
         if (i + 1 == call->count || (!is_primary && !call_is(call, i, VIEW("r")))) {

@@ -36,6 +36,12 @@ static void replace_reply(struct front *front, struct pending *read, struct view
     read->reply = blob_copy(&front->blobs, reply);
 }
 
+/* Unlike a limit or a shortage of memory, a fault must not make a read show a part of a transaction. */
+static bool has_met_fault(const struct result *result) {
+    return result->outcome == OUTCOME_NOQUORUM || result->outcome == OUTCOME_NOREPLICAS ||
+           (result->outcome == OUTCOME_REFUSED && result->reason == REASON_NONE);
+}
+
 /* No command has begun since the transaction did, so it has a reply for each read that still has its arguments. */
 static void finish_rereads(struct answer *answer) {
     struct front *front = answer->front;
@@ -45,6 +51,10 @@ static void finish_rereads(struct answer *answer) {
     for (struct pending *read = answer->pending->next; read != NULL; read = read->next) {
         if (read->arguments.data != NULL && has_run) {
             replace_reply(front, read, replies_take(&replies, 1));
+        } else if (read->arguments.data != NULL && front->port.has_leaders && has_met_fault(answer->result)) {
+            replace_reply(front, read,
+                          VIEW("-NOQUORUM the keys changed while they were read, and too few of their replicas "
+                               "answered in time to read them together\r\n"));
         }
         blob_give(&front->blobs, &read->arguments);
     }
@@ -92,7 +102,7 @@ void rereads_begin(struct front *front, struct session *session, const struct tu
         pending->protocol = first->protocol;
         pending->tracking = has_tracked_read(first) ? PENDING_TRACKS_READS : PENDING_UNTRACKED;
         front->statistics.rereads += survey.command_count;
-        run_submit(front, pending, &survey, turn);
+        run_submit(front, pending, &survey, turn, first->begun);
     }
     buffer_release(&survey.entries);
 }

@@ -6,8 +6,7 @@
  * may have missed a write that came before it. The reads behind that command are then repeated in one transaction, and
  * so is the command itself if it reads several keys. Their replies are held back meanwhile, and then replaced.
  *
- * If the transaction fails, the first replies stand. So they do if a read has outlasted its deadline because of a
- * failure. Reads are therefore as available as they are without this. */
+ * If the transaction exceeds a limit, the first replies stand. If it meets a fault, the reads get an error. */
 #ifndef GRAMME_FRONT_ORDERING_REREADS_H
 #define GRAMME_FRONT_ORDERING_REREADS_H
 
@@ -22,7 +21,8 @@ bool rereads_may_take_long(const struct pending *pending, const struct result *r
 static inline void rereads_note_result(const struct front *front, struct pending *pending,
                                        const struct result *result) {
     const uint64_t taken_ns = front->now.ns - pending->begun.ns;
-    if (taken_ns > front->options.deadline_ms * NS_PER_MS && !rereads_may_take_long(pending, result)) {
+    if (!front->port.has_leaders && taken_ns > front->options.deadline_ms * NS_PER_MS &&
+        !rereads_may_take_long(pending, result)) {
         pending->is_recent = false;
     } else if (result->unchanged_us != 0 && result->unchanged_us * NS_PER_US <= taken_ns + NS_PER_US) {
         pending->is_recent = pending->read != READ_UNORDERED;

@@ -159,7 +159,8 @@ static bool is_worth_a_run(const struct candidates *candidates) {
 
 /* ---- the transaction ---- */
 
-void run_submit(struct front *front, struct pending *pending, const struct survey *survey, const struct turn *turn) {
+void run_submit(struct front *front, struct pending *pending, const struct survey *survey, const struct turn *turn,
+                struct instant first_try) {
     const struct script_message message = survey_message(survey, front, SCRIPT_PIPELINE, pending->protocol);
     struct buffer encoded = {0};
     script_message_encode(&encoded, &message);
@@ -174,6 +175,7 @@ void run_submit(struct front *front, struct pending *pending, const struct surve
         .has_few_keys = survey_has_few_keys(survey, turn),
         .is_read_only = !survey->has_write,
     });
+    plan.operation.first_try = first_try;
     plan.operation.transaction.is_impatient = true;
     plan.operation.transaction.failed_snapshots =
         SNAPSHOT_TRIES_MAX; /* pipelined reads have done without locks already */
@@ -223,20 +225,21 @@ bool run_begin(struct call *call) {
     struct pending *pending = pending_begin(call->front, session, &run_kind, 1);
     pending->command = NULL; /* the transaction counts its commands */
     call->front->statistics.runs++;
-    run_submit(call->front, pending, &survey, call->turn);
+    run_submit(call->front, pending, &survey, call->turn, (struct instant){0});
     buffer_release(&survey.entries);
     return true;
 }
 
 /* ---- the replies ---- */
 
-/* A plain SET is also repeated when its own coordinator fails (routing/relay_leases.h). */
+/* A plain SET that needs no leader may take effect twice, so it is repeated too. */
 static bool must_run_again(const struct call *call, enum run_outcome outcome) {
     if (outcome == RUN_KILLED) {
         return !command_runs_script(call->command);
     }
-    return outcome == RUN_IN_DOUBT && (!command_counts_as_write(call->command) ||
-                                       (call_is_repeatable_set(call) && call->command->run != run_mset));
+    return outcome == RUN_IN_DOUBT &&
+           (!command_counts_as_write(call->command) ||
+            (call_is_repeatable_set(call) && !call_needs_leader(call) && call->command->run != run_mset));
 }
 
 bool run_replay(struct front *front, struct session *session, const struct view *arguments, size_t count,

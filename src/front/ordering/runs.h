@@ -29,7 +29,9 @@ bool run_replay(struct front *front, struct session *session, const struct view 
                 const struct turn *turn);
 
 /* Submits the surveyed commands as the only part of the pending command. Their transaction fails if it exceeds a limit.
- */
-void run_submit(struct front *front, struct pending *pending, const struct survey *survey, const struct turn *turn);
+ * `first_try` is when the commands began, if they have run before, because a request has one time limit. Otherwise it
+ * is 0. */
+void run_submit(struct front *front, struct pending *pending, const struct survey *survey, const struct turn *turn,
+                struct instant first_try);
 
 #endif

@@ -97,6 +97,22 @@ static void survey_segment(struct call *exec, struct segment_survey *survey, str
     exec->session->database = survey->transaction.first_database;
 }
 
+const struct command *batch_barrier_before_write(struct call *exec) {
+    const struct command *barrier = NULL;
+    for (struct reader reader = reader_of(buffer_view(&exec->session->batch->commands)); reader_left(&reader) > 0;) {
+        struct view *arguments;
+        const size_t count = batch_read_queued(&reader, exec->turn->arena, &arguments);
+        const struct command *command = command_named(exec->front, arguments, count);
+        const bool joins =
+            command_runs_script(command) || command_runs_on_copies(command) || command_blocks_on_keys(command);
+        if (barrier != NULL && joins && command_counts_as_write(command)) {
+            return barrier;
+        }
+        barrier = barrier == NULL && !joins && is_barrier(command) ? command : barrier;
+    }
+    return NULL;
+}
+
 void segment_run_one_by_one(struct segment *segment) {
     size_t count = buffer_size(&segment->places);
     if (count > 0) {

@@ -28,6 +28,9 @@ size_t batch_read_queued(struct reader *commands, struct arena *arena, struct vi
  * looked up; the segment must then be planned again. */
 bool batch_plan(struct call *exec, struct batch_plan *ret_plan);
 
+/* The first barrier if a write of keys comes after it, or NULL. WATCH protects only the first segment. */
+const struct command *batch_barrier_before_write(struct call *exec);
+
 /* Leaves all of its commands to the session. */
 void segment_run_one_by_one(struct segment *segment);
 

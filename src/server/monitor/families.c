@@ -161,8 +161,9 @@ static const struct {
     {"gramme_batched_reads", NULL, "Coordinated reads that shared their messages to the replicas with other reads"},
     {"gramme_hedged_reads", NULL, "Reads that asked an extra replica because an answer was late"},
     {"gramme_read_repairs", NULL, "Stale replicas updated by read repair"},
-    /* Linearizable keyspaces. */
-    {"gramme_partitions_led", NULL, "Partitions whose linearizable keys this node serves as their leader"},
+    /* Leaders and logs. */
+    {"gramme_sloppy_requests", NULL, "Requests that went on without a leader, because their partition had no majority"},
+    {"gramme_partitions_led", NULL, "Partitions that this node leads"},
     {"gramme_current_leaders", NULL, "Partitions that this node leads and can read without fetching other copies"},
     {"gramme_elections", NULL, "Elections that this node has won"},
     {"gramme_failed_elections", NULL, "Elections that this node gave up, for lack of a majority or for another leader"},
@@ -177,7 +178,6 @@ static const struct {
     /* What nobody waits for. */
     {"gramme_hints_held", NULL, "Hints: writes that this node stores for replicas that were unreachable"},
     {"gramme_redo_records_held", NULL, "Redo records that this node keeps for transactions that are being committed"},
-    {"gramme_one_step_commits", NULL, "Commits with a redo record that took one round trip and one fsync"},
     {"gramme_redo_records_replayed", NULL, "Commits that this node took over because their own node was lost or slow"},
     {"gramme_hints_oldest_ms", NULL, "Upper bound on the age of the oldest hint"},
     {"gramme_hints_delivered", NULL, "Hints handed off to their replicas"},

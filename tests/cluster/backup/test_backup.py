@@ -11,7 +11,8 @@ import tarfile
 import tempfile
 import time
 
-from harness import BINARY, ROOT, WAIT_SECONDS, Cluster, ReplyError, encode, replies, run_tests, wait_until
+from harness import (BINARY, ROOT, WAIT_SECONDS, Cluster, ReplyError, encode, replies, run_tests, tables_of_keys,
+                     wait_until)
 from upgrade.test_old_data import has_counted_hints
 from workloads.history import OK, Load
 from workloads.rolling import wait_healthy
@@ -598,10 +599,10 @@ def test_damaged_backups_are_made_up_for_by_an_intact_one():
             Data.say(old.nodes[0], [encode("SET", key, value) for key, value in values.items()])
             wait_healthy(old.nodes[0])
             paths = back_up(old, folder)
-        with open(tables(paths[0])[-1], "r+b") as file:
+        with open(tables_of_keys(paths[0])[-1], "r+b") as file:
             file.seek(os.path.getsize(file.name) // 2)
             file.write(b"damaged!")
-        os.truncate(tables(paths[1])[-1], 1000)
+        os.truncate(tables_of_keys(paths[1])[-1], 1000)
         with Cluster(1, settings={"replicas": 1}) as new:
             done = gramme("restore", *paths, "--into", address(new), "--json")
             told = json.loads(done.stdout)

@@ -50,7 +50,7 @@ def test_backups_under_transactions_add_up():
         run(node, [["SET", account, 0] for account in ACCOUNTS])
         payers = [pool.submit(pay, each) for each in cluster.nodes]
         try:
-            wait_until(lambda: int(node.info()["gramme_redo_records_written"]) > 0, "payments are running")
+            wait_until(lambda: int(node.info()["gramme_prepared_transactions"]) > 0, "payments are running")
             paths = [collect(cluster, folder + "/collected")["path"] for _ in range(2)]
             paths += [os.path.dirname(back_up(cluster, folder, name)[0]) for name in ("first", "second")]
         finally:

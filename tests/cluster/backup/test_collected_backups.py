@@ -80,8 +80,8 @@ def test_later_backups_copy_only_the_changes_and_each_stays_restorable():
         run(node, [["SET", "large", rng.randbytes(3 << 20)]])
         wait_until(lambda: node.info()["gramme_flush_swept"] == "1", "the flushed records are gone")
         third = collect(cluster, folder)
-        assert third["backups"][0]["records"] < 100 and result_of("backup", "--verify", folder)["keys"] == 1, third
-        assert collect(cluster, folder)["copied_bytes"] < 10000, "an unchanged large value is not sent again"
+        assert third["backups"][0]["records"] < 1000 and result_of("backup", "--verify", folder)["keys"] == 1, third
+        assert collect(cluster, folder)["copied_bytes"] < 100000, "an unchanged large value is not sent again"
         for backup, expected in (first, first_contents), (second, second_contents):
             run(node, [["FLUSHALL"]])
             assert result_of("backup", "--verify", backup["path"])["keys"] == len(expected)

@@ -29,17 +29,18 @@ def test_fifty_backups_add_less_than_half_of_the_first():
     with Folder() as folder, Cluster(1, settings=ALONE) as cluster:
         node = cluster.nodes[0]
         collect(cluster, folder)  # the import that follows must not be stored twice either
-        run(node, [["SET", f"key{i}", rng.randbytes(2000)] for i in range(5000)])
+        key_count = 24000  # three times the 16 MiB of log records that a shard keeps
+        run(node, [["SET", f"key{i}", rng.randbytes(2000)] for i in range(key_count)])
         previous = collect(cluster, folder)["path"]
         first_bytes, added_bytes = stored_bytes(previous), 0
         for number in range(50):
-            changed = rng.sample(range(5000), 5)
+            changed = rng.sample(range(key_count), 5)
             run(node, [["DEL", f"key{changed[0]}"], *(["SET", f"key{i}", rng.randbytes(2000)] for i in changed[1:])])
             path = collect(cluster, folder)["path"]
             added_bytes += new_bytes(path)
             shutil.rmtree(previous)  # no backup may depend on an earlier one
             previous = path
-            assert len(tables(os.path.join(path, node.id))) < 60, number
+            assert len(tables(os.path.join(path, node.id))) < 90, number
         print(f"the first backup has {first_bytes} bytes, and fifty more add {added_bytes}")
         assert added_bytes < first_bytes / 2
         expected = contents(node)

@@ -81,7 +81,8 @@ def test_a_cache_in_memory_evicts_without_maxmemory():
         wait_until(lambda: cluster.nodes[0].info()["gramme_cache_scanning"] == "0", "the keys are counted")
         for first in range(0, 3000, 50):
             assert pipeline(client, [["SET", first + number, page] for number in range(50)]) == ["OK"] * 50
-        assert 500 < client.command("DBSIZE") < 1000
+        kept = client.command("DBSIZE")
+        assert 500 < kept < 1000, kept
 
 
 if __name__ == "__main__":

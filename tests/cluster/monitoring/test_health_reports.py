@@ -245,6 +245,8 @@ def test_a_folder_that_is_suddenly_empty():
             wait_until(lambda node=node: "level=warning event=data-folder-was-empty" in node.log_text(), "it warns")
             wait_until(lambda node=node: f"note: {address(node)} started with an empty data folder" in
                        gramme(first, "status")[1], "others know")
+        wait_until(lambda: "may have lost acknowledged writes" in gramme(first, "check")[1], "the loss is reported")
+        assert gramme(first, "acknowledge-loss")[0] == 0
         wait_until(lambda: gramme(first, "wait-healthy", "--timeout", "0")[0] == 0, "they are filled")
         code, said = gramme(first, "check")
         assert code == 0 and said.count("note: ") == 2, said

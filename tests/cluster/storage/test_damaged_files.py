@@ -8,7 +8,7 @@ import signal
 import subprocess
 import sys
 
-from harness import WAIT_SECONDS, Cluster, encode, replies, run_tests, wait_until
+from harness import WAIT_SECONDS, Cluster, encode, replies, run_tests, tables_of_keys, wait_until
 
 SETTINGS = {"exchange-period-ms": 1000}
 ALONE = {"replicas": 1, **SETTINGS}
@@ -46,7 +46,7 @@ def frames(journal):
 def damage_a_table(node):
     """Its name. What a node has is in tables once it has stopped."""
     node.stop()
-    table = files(node, ".sst")[-1]
+    table = tables_of_keys(node.folder)[-1]
     flip(table, os.path.getsize(table) // 3)
     return os.path.basename(table)
 

@@ -84,6 +84,21 @@ def test_commands_wait_for_a_store_that_is_open_soon():
             assert other.read_reply() and other.read_reply() == b"v"
 
 
+def test_the_first_reads_of_an_only_replica_find_the_writes_in_its_log():
+    with Cluster(1, settings={"replicas": 1}) as cluster:
+        node = cluster.nodes[0]
+        for number in range(12):
+            with node.connect() as connection:
+                assert connection.command("SET", "k", number) == "OK"
+            node.kill()
+            store = start_held(cluster, node)
+            with node.connect() as connection:
+                connection.send(b"PING\r\nGET k\r\n")
+                assert str(connection.read_reply(errors_raise=False)) == LOADING
+                store.open()
+                assert connection.read_reply() == str(number).encode()
+
+
 def test_a_node_that_loads_can_be_stopped():
     with Cluster(1, start=False, settings={"replicas": 1}) as cluster:
         node = cluster.nodes[0]

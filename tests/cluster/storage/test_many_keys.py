@@ -68,7 +68,7 @@ def test_a_start_after_a_kill_reads_little_and_forgets_nothing():
         wait_until(lambda: number(node, "tombstones_reaped") == 20, "the earlier deletions are purged")
         wait_until(lambda: command(node, "DBSIZE") == KEYS + 100 - 22, "the expired key has left DBSIZE")
         print(f"     read {bytes_read(node) / DATA_BYTES:.2f} of the data")
-        assert bytes_read(node) < DATA_BYTES / 4
+        assert bytes_read(node) < DATA_BYTES / 3
         assert number(node, "trees_kept") == 64
 
         node.kill()

@@ -39,11 +39,7 @@ static void set_states(struct quorum *quorum, const char *letters) {
 
 static enum quorum_verdict judge(struct quorum *quorum, const char *letters) {
     set_states(quorum, letters);
-    return quorum_judge_write(quorum, SIBLINGS_IGNORED);
-}
-
-static void report(struct quorum *quorum, uint32_t index, bool is_in_sync) {
-    quorum_count_report(quorum, &quorum->participants[index], is_in_sync);
+    return quorum_judge_write(quorum);
 }
 
 static void count_copy(struct quorum *quorum, uint32_t index, bool is_in_sync) {
@@ -151,74 +147,6 @@ static void a_moving_partition_needs_w_in_both_placements(void **state) {
     assert_int_equal(judge(&quorum, "ddff"), QUORUM_IN_DOUBT);
 }
 
-/* ---- sibling reports ---- */
-
-static void a_set_waits_for_enough_reports_even_when_w_is_met(void **state) {
-    struct quorum quorum = quorum_of(3, 3, 1, SLOPPY);
-    (void)state;
-    set_states(&quorum, "dda");
-    report(&quorum, 0, true);
-    report(&quorum, 1, true);
-    assert_int_equal(quorum_judge_write(&quorum, SIBLINGS_IGNORED), QUORUM_SUCCEEDED);
-    assert_int_equal(quorum_judge_write(&quorum, SIBLINGS_NONE_REPORTED), QUORUM_PENDING);
-    assert_int_equal(quorum_judge_write(&quorum, SIBLINGS_REPORTED), QUORUM_PENDING);
-    set_states(&quorum, "ddl");
-    assert_int_equal(quorum_judge_write(&quorum, SIBLINGS_NONE_REPORTED), QUORUM_SUCCEEDED);
-}
-
-static void a_second_round_does_not_wait_for_the_first_to_be_durable(void **state) {
-    struct quorum quorum = quorum_of(3, 2, 2, SLOPPY);
-    (void)state;
-    set_states(&quorum, "ada");
-    report(&quorum, 0, true);
-    report(&quorum, 1, true);
-    assert_int_equal(quorum_judge_write(&quorum, SIBLINGS_NONE_REPORTED), QUORUM_PENDING);
-    assert_int_equal(quorum_judge_write(&quorum, SIBLINGS_REPORTED), QUORUM_RETRY);
-}
-
-static void a_replica_that_is_catching_up_cannot_confirm_a_strict_set(void **state) {
-    (void)state;
-    for (uint8_t primary = 0; primary <= 2; primary += 2) {
-        struct quorum quorum = quorum_of(3, 2, 2, primary);
-        report(&quorum, 0, true);
-        report(&quorum, 1, false);
-        set_states(&quorum, "dda");
-        assert_int_equal(quorum_judge_write(&quorum, SIBLINGS_NONE_REPORTED), QUORUM_PENDING);
-        set_states(&quorum, "ddf");
-        assert_int_equal(quorum_judge_write(&quorum, SIBLINGS_NONE_REPORTED),
-                         primary == SLOPPY ? QUORUM_SUCCEEDED : QUORUM_IN_DOUBT);
-        set_states(&quorum, "ddd");
-        report(&quorum, 2, false);
-        assert_int_equal(quorum_judge_write(&quorum, SIBLINGS_NONE_REPORTED), QUORUM_SUCCEEDED);
-    }
-}
-
-static void a_write_awaits_enough_replicas_for_w_and_for_the_reports(void **state) {
-    (void)state;
-    for (uint8_t w = 1; w <= 3; w++) {
-        struct quorum quorum = quorum_of(3, 2, w, SLOPPY);
-        assert_int_equal(quorum_answers_awaited(&quorum), w == 2 ? 1 : 2);
-    }
-}
-
-/* ---- proposals ---- */
-
-static void a_proposal_is_withdrawn_only_if_no_replica_can_have_it(void **state) {
-    struct quorum quorum = quorum_of(3, 2, 2, SLOPPY);
-    (void)state;
-    quorum_count_copy(&quorum, quorum_self(&quorum), true);
-    quorum.participants[1].has_rejected = true;
-    set_states(&quorum, "iia");
-    assert_int_equal(quorum_judge_proposal(&quorum), QUORUM_PENDING);
-    set_states(&quorum, "iif");
-    assert_int_equal(quorum_judge_proposal(&quorum), QUORUM_IN_DOUBT);
-    quorum.participants[2].has_rejected = true;
-    assert_int_equal(quorum_judge_proposal(&quorum), QUORUM_RETRY);
-    quorum.participants[2].has_rejected = false;
-    count_copy(&quorum, 2, true);
-    assert_int_equal(quorum_judge_proposal(&quorum), QUORUM_SUCCEEDED);
-}
-
 /* ---- reads ---- */
 
 static void only_replicas_that_are_in_sync_count_towards_pr(void **state) {
@@ -294,11 +222,6 @@ int main(void) {
         cmocka_unit_test(a_fallback_and_its_replica_are_one_copy),
         cmocka_unit_test(the_fallback_of_a_fallback_stands_for_the_same_replica),
         cmocka_unit_test(a_moving_partition_needs_w_in_both_placements),
-        cmocka_unit_test(a_set_waits_for_enough_reports_even_when_w_is_met),
-        cmocka_unit_test(a_second_round_does_not_wait_for_the_first_to_be_durable),
-        cmocka_unit_test(a_replica_that_is_catching_up_cannot_confirm_a_strict_set),
-        cmocka_unit_test(a_write_awaits_enough_replicas_for_w_and_for_the_reports),
-        cmocka_unit_test(a_proposal_is_withdrawn_only_if_no_replica_can_have_it),
         cmocka_unit_test(only_replicas_that_are_in_sync_count_towards_pr),
         cmocka_unit_test(a_strict_read_wants_another_copy_for_one_that_is_not_in_sync),
         cmocka_unit_test(a_read_of_all_replicas_does_not_wait_for_missing_ones),

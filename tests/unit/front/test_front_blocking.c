@@ -197,23 +197,6 @@ static void test_unblocking_completes_a_move(void **state) {
     ask(world, "LLEN q", ":0\r\n");
 }
 
-static void test_hanging_up_during_an_offer_leaves_the_item(void **state) {
-    struct world *world = *state;
-    struct session *other = world_open(world);
-    ask(world, "BLPOP q 0\r\nSET behind 1", "");
-    say(world, other, "RPUSH q v", ":1\r\n");
-    world->holds = true;
-    world_tell(world, true);
-    world->presence = CLIENT_HUNG_UP;
-    world_release_all(world);
-    world->holds = false;
-    world_resume(world);
-    expect(world, "");
-    assert_true(session_wants_close(world->session));
-    say(world, other, "LLEN q", ":1\r\n");
-    say(world, other, "EXISTS behind", ":0\r\n");
-}
-
 static void test_only_the_last_pop_of_a_gone_client_is_abandoned(void **state) {
     struct world *world = *state;
     struct session *other = world_open(world);
@@ -226,10 +209,31 @@ static void test_only_the_last_pop_of_a_gone_client_is_abandoned(void **state) {
     say(world, other, "LLEN q", ":1\r\n");
 }
 
+/* The first key was empty: nothing was taken from it. */
+static void test_a_pop_tells_what_failed(void **state) {
+    struct world *world = *state;
+    world->failing = "q";
+    world->outcome = OUTCOME_NOREPLICAS;
+    ask(world, "BLPOP empty q 0", "-NOREPLICAS too few of the key's replicas are reachable; nothing was done\r\n");
+    world->outcome = OUTCOME_INDOUBT;
+    ask(world, "LMPOP 2 empty q LEFT",
+        "-INDOUBT the write may or may not have been applied: too few of the key's replicas confirmed it in time\r\n");
+}
+
+static void test_a_move_that_fails_leaves_the_item(void **state) {
+    struct world *world = *state;
+    ask(world, "RPUSH q v", ":1\r\n");
+    world->outcome = OUTCOME_NOREPLICAS;
+    ask(world, "BLMOVE q to RIGHT LEFT 0",
+        "-NOREPLICAS too few of the key's replicas are reachable; nothing was done\r\n");
+    world->outcome = OUTCOME_DONE;
+    ask(world, "LLEN q", ":1\r\n");
+    ask(world, "LLEN to", ":0\r\n");
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_unblocking_completes_a_move, world_setup, world_teardown),
-        cmocka_unit_test_setup_teardown(test_hanging_up_during_an_offer_leaves_the_item, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_only_the_last_pop_of_a_gone_client_is_abandoned, world_setup,
                                         world_teardown),
         cmocka_unit_test_setup_teardown(test_a_push_ends_the_wait, world_setup, world_teardown),
@@ -242,6 +246,8 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_a_client_that_is_gone_takes_nothing, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_others_of_the_session_wait, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_pauses, world_setup, world_teardown),
+        cmocka_unit_test_setup_teardown(test_a_pop_tells_what_failed, world_setup, world_teardown),
+        cmocka_unit_test_setup_teardown(test_a_move_that_fails_leaves_the_item, world_setup, world_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -220,7 +220,7 @@ void replica_remove(struct replica *replica, enum value_type kind, struct view n
 }
 
 void replica_clear(struct replica *replica) {
-    (void)orset_clear(replica_begin(replica), (struct dot_set){0});
+    (void)orset_clear(replica_begin(replica));
     replica_end(replica);
 }
 

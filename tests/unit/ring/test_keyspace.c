@@ -238,7 +238,7 @@ static void consistency_is_encoded_only_if_a_keyspace_is_linearizable_or_switchi
         assert_false(keyspace_is_linearizable(&decoded.keyspaces[0]));
         assert_int_equal(decoded.keyspaces[1].consistency, table.keyspaces[1].consistency);
         assert_int_equal(decoded.keyspaces[1].is_switching, i >= 2);
-        assert_int_equal(keyspace_table_has_leaders(&decoded), i > 0);
+        assert_int_equal(keyspace_table_has_linearizable(&decoded), i > 0);
         sizes[i] = buffer_size(&bytes);
         digests[i] = keyspace_table_digest(&table);
         for (size_t earlier = 0; earlier < i; earlier++) {

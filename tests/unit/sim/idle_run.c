@@ -1,4 +1,5 @@
 #include "idle_run.h"
+#include "sloppy_requests.h"
 
 #include "sim/faults/recent_faults.h"
 
@@ -58,7 +59,6 @@ static void init_checkers(struct run *run, const struct idle_options *options) {
     nemesis_init(&run->nemesis, &run->world, &run->cluster, FAULT_BIT(CRASH), run->rng);
     redo_check_init(&run->redo_check, &run->nemesis, &run->history);
     guests_init(&run->guests, &run->world, &run->cluster, &run->nemesis, 1);
-    isolation_init(&run->isolation, &run->cluster, &run->history);
     convergence_init(&run->convergence, &run->cluster, &run->history, &run->account);
     workload_init(&run->workload, &run->world, &run->cluster, &run->history, (uint32_t[CLIENT_ROLES]){1}, 1, &run->rng);
     workload_stop(&run->workload);
@@ -70,6 +70,7 @@ static void init_checkers(struct run *run, const struct idle_options *options) {
 }
 
 struct run *idle_run_new(const struct idle_options *options) {
+    all_requests_are_sloppy = options->is_sloppy;
     struct idle_run *idle = calloc(1, sizeof(*idle));
     ENSURE(idle != NULL);
     struct run *run = &idle->run;
@@ -96,7 +97,6 @@ int idle_run_free(void **state) {
     nemesis_release(&run->nemesis);
     redo_check_release(&run->redo_check);
     convergence_release(&run->convergence);
-    isolation_release(&run->isolation);
     guests_release(&run->guests);
     cluster_release(&run->cluster);
     workload_release(&run->workload);

@@ -12,6 +12,7 @@ struct idle_options {
     uint32_t replica_count; /* 3 */
     bool has_regions;       /* nodes 0 to 2 in r0 and 3 to 5 in r1, instead of three nodes */
     bool is_unwatched;      /* the checkers do not see what the nodes do, so commands may use any key */
+    bool is_sloppy;         /* see sloppy_requests.h */
     enum eviction_policy policy;
     uint64_t max_bytes;
     struct key_record keys[IDLE_KEYS_MAX];

@@ -151,11 +151,11 @@ static void a_part_that_covers_the_value_of_a_set_may_still_lack_its_removals(vo
     struct run *run = start(state, (struct key_record){.name = "k", .part = PART_SCENARIO, .type = VALUE_MEMBER});
     struct buffer bytes = {0};
     idle_run_expect(run, 0, "SADD k m", ":1");
-    idle_run_pass_ms(run, 10);
+    idle_run_pass_ms(run, 300);
     struct object set = final_durable_object(&run->cluster, &run->cluster.nodes[0], VIEW("k"));
     object_encode(&bytes, &set);
     idle_run_expect(run, 0, "SET k v", "+OK");
-    idle_run_pass_ms(run, 10);
+    idle_run_pass_ms(run, 300);
     const struct object string = final_durable_object(&run->cluster, &run->cluster.nodes[0], VIEW("k"));
     const struct contents written = contents_of_header(&string, scratch_of(run));
     const uint32_t coordinator =

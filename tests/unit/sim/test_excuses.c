@@ -222,7 +222,7 @@ static void only_a_flush_that_a_node_has_kept_removes_an_increment(void **state)
 }
 
 static void a_window_excuses_a_stale_read_only_of_its_key_and_in_its_time(void **state) {
-    for (enum excuse kind = EXCUSE_IN_DOUBT; kind <= EXCUSE_COORDINATOR_CHANGE; kind++) {
+    for (enum excuse kind = EXCUSE_IN_DOUBT; kind <= EXCUSE_OTHER_REGION; kind++) {
         const bool covers_reads = kind == EXCUSE_SLOPPY_QUORUM || kind == EXCUSE_STALE_REPLICA ||
                                   kind == EXCUSE_FLUSH || kind == EXCUSE_OTHER_REGION;
         free_history(state);
@@ -243,7 +243,7 @@ static void a_window_excuses_a_stale_read_only_of_its_key_and_in_its_time(void *
 
 static void no_window_excuses_a_value_that_nobody_wrote(void **state) {
     struct history *history = *state;
-    for (enum excuse kind = EXCUSE_IN_DOUBT; kind <= EXCUSE_COORDINATOR_CHANGE; kind++) {
+    for (enum excuse kind = EXCUSE_IN_DOUBT; kind <= EXCUSE_OTHER_REGION; kind++) {
         excuse_open(&history->keys[FIRST], kind, at(1));
     }
     change_keys(history, 1, 2, OP_OK, put(7));

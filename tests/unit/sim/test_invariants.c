@@ -1,5 +1,7 @@
 /* Stops a node in the middle of a transaction, and breaks one invariant at a time. */
 
+#include "sloppy_requests.h"
+
 #include "coordinator/key_lock.h"
 #include "sim/world/cluster.h"
 #include "sim/checkers/invariants.h"
@@ -48,6 +50,7 @@ static int set_up(void **state) {
     struct keyspace_table keyspaces;
     struct rng rng;
     assert_non_null(scene);
+    all_requests_are_sloppy = true;
     keyspace_table_init(&keyspaces);
     keyspaces.keyspaces[0].durability = DURABILITY_SYNC;
     rng_init(&rng, 1);
@@ -96,7 +99,7 @@ static void a_broken_request_is_found(void **state) {
     struct request *holder = key_lock_holder(shard, VIEW("a"));
     EXPECT_PROBLEM_IF(shard, holder->state, REQUEST_READING, "list of locks");
     EXPECT_PROBLEM_IF(shard, holder->deadline.timer.position, 0, "deadline");
-    EXPECT_PROBLEM_IF(shard, holder->write.round, 1, "round");
+    EXPECT_PROBLEM_IF(shard, holder->write.is_sent, true, "counts as sent");
     EXPECT_PROBLEM_IF(shard, holder->holds_key, false, "holds its key");
     EXPECT_PROBLEM_IF(shard, holder->lock.bytes, 1, "budget");
     EXPECT_PROBLEM_IF(shard, shard->coordinator->requests.size, 9, "active or locked");

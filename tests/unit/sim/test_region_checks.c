@@ -29,7 +29,6 @@ static struct region_run regions_of(struct run *run) {
                                .history = &run->history,
                                .workload = &run->workload,
                                .elements = &run->elements,
-                               .isolation = &run->isolation,
                                .locality.inhabited = BOTH_REGIONS};
 }
 

@@ -25,30 +25,15 @@ static void inject_fault(struct run *run) {
     node_pause(&run->cluster.nodes[0], false);
 }
 
-static void a_router_cannot_excuse_itself_without_a_fault(void **state) {
+static void a_sloppy_request_or_a_skipped_read_excuses_nothing_without_a_fault(void **state) {
     struct run *run = *state;
-    const struct excuse_windows *windows = &run->history.keys[0].windows;
-    for (uint32_t i = 0; i < run->cluster.node_count; i++) {
-        run->cluster.nodes[i].shards[0].shard->has_failed_store = true;
-    }
-    report(run, TRACE_STORE_FAILED);
-    idle_run_pass_ms(run, 1);
-    assert_int_equal(windows->open, 0);
-    inject_fault(run);
-    report(run, TRACE_STORE_FAILED);
-    idle_run_pass_ms(run, 1);
-    assert_int_equal(windows->open, EXCUSE_BIT(COORDINATOR_CHANGE));
-    idle_run_pass_ms(run, FAULT_RECOVERY_MS + 1000);
-    assert_int_equal(windows->open, 0);
-}
-
-static void a_hint_or_a_skipped_read_excuses_nothing_without_a_fault(void **state) {
-    struct run *run = *state;
-    report(run, TRACE_HINTED);
+    report(run, TRACE_SLOPPY);
     report(run, TRACE_UNREAD);
     assert_int_equal(run->history.keys[0].windows.open, 0);
     inject_fault(run);
-    report(run, TRACE_HINTED);
+    report(run, TRACE_HINTED); /* a leader makes hints too */
+    assert_int_equal(run->history.keys[0].windows.open, 0);
+    report(run, TRACE_SLOPPY);
     report(run, TRACE_UNREAD);
     assert_int_equal(run->history.keys[0].windows.open, EXCUSE_BIT(SLOPPY_QUORUM) | EXCUSE_BIT(UNREAD));
 }
@@ -123,8 +108,7 @@ static void a_key_that_converges_during_a_read_remembers_its_region(void **state
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        WITH_CLUSTER(a_router_cannot_excuse_itself_without_a_fault),
-        WITH_CLUSTER(a_hint_or_a_skipped_read_excuses_nothing_without_a_fault),
+        WITH_CLUSTER(a_sloppy_request_or_a_skipped_read_excuses_nothing_without_a_fault),
         WITH_CLUSTER(a_live_node_may_be_marked_dead_only_with_network_faults),
         WITH_CLUSTER(a_last_read_may_repair_only_after_an_expiry_or_a_purge),
         WITH_CLUSTER(only_the_paused_node_may_leave_a_client_without_a_reply),

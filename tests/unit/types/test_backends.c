@@ -83,7 +83,6 @@ static const struct form list_forms[] = {
     {1, EXACT, "llen k"},
     {1, EXACT, "sort_ro k alpha asc|desc limit $index $count"},
     {1, EXACT, "gramme.pop k k left|right |$count"},
-    {1, EXACT, "gramme.offer k left|right"},
     {0},
 };
 

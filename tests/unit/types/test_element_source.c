@@ -20,7 +20,7 @@
 
 #include <cmocka.h>
 
-enum { SMALL = 40, LARGE = 1000 * 1000 * 1000, SHUFFLE = 7919, ARGUMENTS_MAX = 24, LEASES_MAX = 4 };
+enum { SMALL = 40, LARGE = 1000 * 1000 * 1000, SHUFFLE = 7919, ARGUMENTS_MAX = 24 };
 
 /* Element i is the field or member m<i>, list item i, or stream entry <i + 1>-0. Its value is v<i % 16>. */
 enum shape {
@@ -49,8 +49,6 @@ struct world {
     uint64_t calls;
     uint64_t calls_before_miss;
     uint64_t elements_read;
-    struct view leased[LEASES_MAX];
-    size_t leased_count;
     uint32_t short_reads_max;
     struct pacer pacer;
     size_t polled_reply_bytes;
@@ -207,8 +205,7 @@ struct example {
     /* On a large collection, neither the calls nor the elements read may exceed this. */
     uint32_t cost;
     /* The key k has the collection. A command on several keys has one source for each of its arguments k and s, where s
-     * has the first ten elements. The argument @ is the position of list item 0, # is its digest, and a leading ? marks
-     * a reply that depends on the storage order. */
+     * has the first ten elements. A leading ? marks a reply that depends on the storage order. */
     const char *line;
 };
 
@@ -303,9 +300,6 @@ static const struct example examples[] = {
     {LIST, 1, "gramme.ready k 6"},
     {LIST, 1, "gramme.pop k k left"},
     {LIST, 3, "gramme.pop k k right 3"},
-    {LIST, 1, "gramme.offer k left"},
-    {LIST, 1, "gramme.take k # @"},
-    {LIST, 1, "gramme.leave k @"},
     /* The last five rows from 01 to ff, and one row to set (types/rows.h). */
     {LIST, 5, "gramme.rows k \1\1\1\377\1\5\177"},
     {LIST, 1, "gramme.putrows k \1a\1b"},
@@ -406,14 +400,11 @@ struct outcome {
     struct element_write write;
 };
 
-static size_t split(struct world *world, const char *line, struct view *arguments) {
+static size_t split(const char *line, struct view *arguments) {
     size_t count = 0;
     for (struct view rest = view_of_string(line + (line[0] == '?')); rest.size > 0; count++) {
         size_t end = view_find(rest, ' ');
         arguments[count] = view_slice(rest, 0, end);
-        arguments[count] = view_equal(arguments[count], VIEW("@")) ? position_of(world, 0) : arguments[count];
-        arguments[count] =
-            view_equal(arguments[count], VIEW("#")) ? queue_item_digest(VIEW("v0"), &world->arena) : arguments[count];
         rest = end < rest.size ? view_slice(rest, end + 1, rest.size - end - 1) : (struct view){0};
     }
     return count;
@@ -428,7 +419,7 @@ static struct outcome run(struct world *world, const struct example *example, ui
     rng_init(&rng, 1);
     struct type_call call = {
         .arguments = arguments,
-        .count = split(world, example->line, arguments),
+        .count = split(example->line, arguments),
         .object = objects,
         .sources = objects,
         .follows = &follows,
@@ -437,8 +428,6 @@ static struct outcome run(struct world *world, const struct example *example, ui
         .arena = &world->arena,
         .reply = &world->reply,
         .protocol = 2,
-        .reserved = world->leased,
-        .reserved_count = world->leased_count,
         .short_reads_max = world->short_reads_max,
         .read_bytes_max = world->short_reads_max != 0 ? LARGE : 0,
     };
@@ -493,13 +482,6 @@ static struct view elements_after(struct world *world, const struct example *exa
     return arena_copy(&world->arena, buffer_view(&world->reply));
 }
 
-static void lease(struct world *world, const uint32_t *ranks, size_t count) {
-    for (size_t i = 0; i < count; i++) {
-        world->leased[i] = position_of(world, ranks[i]);
-    }
-    world->leased_count = count;
-}
-
 static void assert_reply(struct world *world, enum shape shape, uint32_t count, const char *line, const char *reply) {
     struct view got = run(world, &(struct example){shape, 0, line}, count, ON_SOURCE).reply;
     if (!view_equal(got, view_of_string(reply))) {
@@ -510,12 +492,13 @@ static void assert_reply(struct world *world, enum shape shape, uint32_t count, 
 /* ---- the tests ---- */
 
 static void test_every_command_has_an_example(void **state) {
+    (void)state;
     for (size_t i = 0; type_command_at(i) != NULL; i++) {
         const char *name = type_command_at(i)->info.name;
         bool has_example = false;
         for (size_t e = 0; e < EXAMPLE_COUNT; e++) {
             struct view arguments[ARGUMENTS_MAX] = {0};
-            (void)split(*state, examples[e].line, arguments);
+            (void)split(examples[e].line, arguments);
             has_example = has_example || view_equal(arguments[0], view_of_string(name));
         }
         if (!has_example) {
@@ -578,26 +561,7 @@ static void test_a_source_and_an_object_agree(void **state) {
     for (size_t i = 0; i < EXAMPLE_COUNT; i++) {
         for (size_t c = 0; examples[i].line[0] != '?' && c < sizeof(counts) / sizeof(counts[0]); c++) {
             compare_backends(*state, &examples[i], counts[c]);
-            lease(*state, (const uint32_t[]){SMALL - 1, 0, 8, 7}, 4);
-            compare_backends(*state, &examples[i], counts[c]);
-            lease(*state, NULL, 0);
         }
-    }
-}
-
-static void test_leased_items_are_skipped_and_kept(void **state) {
-    struct world *world = *state;
-    lease(world, (const uint32_t[]){5, 0, 3, 2}, 4);
-    assert_reply(world, LIST, 6, "llen k", ":2\r\n");
-    assert_reply(world, LIST, 6, "lrange k 0 -1", "*2\r\n$2\r\nv1\r\n$2\r\nv4\r\n");
-    assert_reply(world, LIST, 6, "rpop k 6", "*2\r\n$2\r\nv4\r\n$2\r\nv1\r\n");
-    struct element_write write = run(world, &(struct example){LIST, 0, "ltrim k 1 0"}, LARGE, ON_SOURCE).write;
-    static const uint32_t removed[][2] = {{1, 1}, {4, 4}, {6, LARGE - 1}};
-    assert_int_equal(write.count, 0);
-    assert_int_equal(write.range_count, 3);
-    for (size_t i = 0; i < 3; i++) {
-        assert_true(view_equal(write.ranges[i].first, position_of(world, removed[i][0])));
-        assert_true(view_equal(write.ranges[i].last, position_of(world, removed[i][1])));
     }
 }
 
@@ -610,7 +574,6 @@ static void test_random_members_are_distinct(void **state) {
 static void run_with_misses(struct world *world, const struct example *example, uint32_t count) {
     for (world->calls_before_miss = 0;; world->calls_before_miss++) {
         arena_reset(&world->arena);
-        lease(world, (const uint32_t[LEASES_MAX]){SMALL - 1, 0, 8, 7}, world->leased_count);
         (void)run(world, example, count, ON_SOURCE);
         if (world->calls <= world->calls_before_miss) {
             return;
@@ -621,9 +584,8 @@ static void run_with_misses(struct world *world, const struct example *example, 
 
 static void test_commands_survive_a_source_that_misses(void **state) {
     struct world *world = *state;
-    for (int round = 0; round < 8; round++) {
-        world->miss = round < 2 ? MISS_RETURNS_NOTHING : MISS_RETURNS_ANYTHING;
-        world->leased_count = round % 2 == 0 ? 0 : LEASES_MAX;
+    for (int round = 0; round < 4; round++) {
+        world->miss = round < 1 ? MISS_RETURNS_NOTHING : MISS_RETURNS_ANYTHING;
         for (size_t i = 0; i < EXAMPLE_COUNT; i++) {
             run_with_misses(world, &examples[i], 1);
             run_with_misses(world, &examples[i], SMALL);
@@ -655,7 +617,7 @@ static void test_a_small_budget_makes_a_command_long_or_changes_nothing(void **s
     struct world *world = *state;
     for (const struct example *example = examples; example < examples + EXAMPLE_COUNT; example++) {
         struct view arguments[ARGUMENTS_MAX] = {0};
-        (void)split(world, example->line, arguments);
+        (void)split(example->line, arguments);
         if (!view_equal(arguments[1], VIEW("k")) || type_command_find(arguments[0])->route == ROUTE_KEYS) {
             continue;
         }
@@ -737,7 +699,6 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_large_collections_give_the_right_replies, setup, teardown),
         cmocka_unit_test_setup_teardown(test_encoding_reads_only_small_collections, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_source_and_an_object_agree, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_leased_items_are_skipped_and_kept, setup, teardown),
         cmocka_unit_test_setup_teardown(test_random_members_are_distinct, setup, teardown),
         cmocka_unit_test_setup_teardown(test_commands_survive_a_source_that_misses, setup, teardown),
         cmocka_unit_test_setup_teardown(test_dump_and_copy_work_on_a_source, setup, teardown),

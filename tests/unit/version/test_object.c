@@ -69,6 +69,14 @@ static void assert_outline_of_bytes(const struct object *object, const struct ob
     buffer_release(&bytes);
 }
 
+static uint32_t uncovered_count(const struct object *object, const struct context *by) {
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < object->value_count; i++) {
+        count += context_contains(by, object->values[i].dot) ? 0 : 1;
+    }
+    return count;
+}
+
 /* An outline that could be filled is as good as the object; one that could not lacks a value that would be kept. True
  * when it was filled. */
 static bool assert_outline(struct history *history) {
@@ -78,7 +86,7 @@ static bool assert_outline(struct history *history) {
     struct object filled;
     assert_outline_of_bytes(&b.object, &outline, &history->arena);
     if (!object_fill(&outline, &a.object, &history->arena, &filled)) {
-        assert_true(object_uncovered_count(&b.object, &a.object.context) > 0);
+        assert_true(uncovered_count(&b.object, &a.object.context) > 0);
         return false;
     }
     struct object merged = object_merge(&a.object, &filled, history->rule, &history->arena);
@@ -220,7 +228,7 @@ static void test_an_answer_covers_no_unseen_sibling(void **state) {
     struct context answer = context_add(&fixture->nothing, (struct dot){7, 2}, &fixture->arena);
     assert_int_equal(answer.vector_count, 0);
     assert_int_equal(answer.detached_count, 1);
-    assert_int_equal(object_uncovered_count(&both, &answer), 1);
+    assert_int_equal(uncovered_count(&both, &answer), 1);
     struct object third = put(fixture, &both, &answer, stamp_of(7, 3, 12, 0), "three");
     assert_int_equal(third.value_count, 2);
     assert_non_null(object_find(&third, (struct dot){7, 1}));

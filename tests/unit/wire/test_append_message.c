@@ -23,7 +23,7 @@ static void assert_refuses_each_prefix(bool (*is_valid)(struct view), struct vie
 static void sections_of_an_append_come_back(void **state) {
     (void)state;
     const struct append_section sent[] = {
-        {{1}, APPEND_URGENT, 2, 3, 4, 9, 8, 6, {0, 0}, VIEW("changes")},
+        {{1}, APPEND_URGENT | APPEND_UNSYNCED, 2, 3, 4, 9, 8, 6, {0, 0}, VIEW("changes")},
         {{4095}, APPEND_WHOLE | APPEND_HAS_ROOT, LOG_COUNTER_MAX, 300, 400, LOG_COUNTER_MAX, 700, 0, {5, 6}, {0}},
     };
     struct buffer bytes = {0};
@@ -49,7 +49,7 @@ static void impossible_sections_of_an_append_are_refused(void **state) {
     const struct append_section impossible[] = {
         {.term = 0},
         {.term = LOG_COUNTER_MAX + 1},
-        {.term = 1, .flags = 2 * APPEND_HAS_ROOT},
+        {.term = 1, .flags = 2 * APPEND_UNSYNCED},
         {.term = 1, .index = (uint64_t)INT64_MAX + 1},
         {.term = 1, .commit = 4, .retired = 5},
     };
@@ -64,10 +64,11 @@ static void impossible_sections_of_an_append_are_refused(void **state) {
 static void each_kind_of_ack_comes_back(void **state) {
     (void)state;
     const struct ack_section sent[] = {
-        {{1}, ACK_FOLLOWS, ROOT_DIFFERS, true, 2, 3, 500, 400, 0},
-        {{2}, ACK_GAP, ROOT_NOT_COMPARED, true, 2, 4, 0, 0, 0},
-        {{3}, ACK_OUTDATED, ROOT_SAME, false, 2, 5, 0, 0, UINT64_MAX},
-        {{4095}, ACK_ABSTAINS, ROOT_NOT_COMPARED, false, 2, 6, 0, 0, 0},
+        {{1}, ACK_FOLLOWS, ROOT_DIFFERS, true, 2, 3, 500, 0, 400, 0},
+        {{1}, ACK_FOLLOWS, ROOT_SAME, true, 2, 3, 500, 600, 400, 0},
+        {{2}, ACK_GAP, ROOT_NOT_COMPARED, true, 2, 4, 0, 0, 0, 0},
+        {{3}, ACK_OUTDATED, ROOT_SAME, false, 2, 5, 0, 0, 0, UINT64_MAX},
+        {{4095}, ACK_ABSTAINS, ROOT_NOT_COMPARED, false, 2, 6, 0, 0, 0, 0},
     };
     for (size_t i = 0; i < sizeof(sent) / sizeof(sent[0]); i++) {
         struct buffer bytes = {0};
@@ -78,7 +79,8 @@ static void each_kind_of_ack_comes_back(void **state) {
         assert_true(read.partition.value == sent[i].partition.value && read.kind == sent[i].kind);
         assert_true(read.root == sent[i].root && read.is_in_sync == sent[i].is_in_sync);
         assert_true(read.term == sent[i].term && read.probe == sent[i].probe && read.promise == sent[i].promise);
-        assert_true(read.durable == sent[i].durable && read.merged == sent[i].merged);
+        assert_true(read.durable == sent[i].durable && read.written == sent[i].written &&
+                    read.merged == sent[i].merged);
         assert_refuses_each_prefix(is_ack, buffer_view(&bytes));
         buffer_release(&bytes);
     }
@@ -88,7 +90,18 @@ static void unknown_flags_of_an_ack_are_refused(void **state) {
     (void)state;
     assert_true(is_ack(VIEW("\1\0\x19\2\3")));
     assert_false(is_ack(VIEW("\1\0\x1d\2\3"))); /* a fourth verdict */
-    assert_false(is_ack(VIEW("\1\0\x39\2\3")));
+    assert_false(is_ack(VIEW("\1\0\x59\2\3")));
+}
+
+static void an_ack_has_a_written_index_only_beyond_the_durable_one(void **state) {
+    (void)state;
+    struct buffer bytes = {0};
+    ack_section_add(&bytes, &(struct ack_section){.partition = {1}, .term = 2, .probe = 3, .durable = 5, .written = 5});
+    assert_bytes(&bytes, VIEW("\1\0\0\2\3\5\0"));
+    assert_true(is_ack(VIEW("\1\0\x20\2\3\5\0\6")));
+    assert_false(is_ack(VIEW("\1\0\x20\2\3\5\0\5")));
+    assert_false(is_ack(VIEW("\1\0\x21\2\3\6"))); /* a gap */
+    buffer_release(&bytes);
 }
 
 int main(void) {
@@ -97,6 +110,7 @@ int main(void) {
         cmocka_unit_test(impossible_sections_of_an_append_are_refused),
         cmocka_unit_test(each_kind_of_ack_comes_back),
         cmocka_unit_test(unknown_flags_of_an_ack_are_refused),
+        cmocka_unit_test(an_ack_has_a_written_index_only_beyond_the_durable_one),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

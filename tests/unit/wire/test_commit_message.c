@@ -8,7 +8,15 @@
 #define PART_2 "\2\0\0\0"
 
 static struct commit_step step_with(enum commit_step_kind kind, struct view parts) {
-    return (struct commit_step){kind, {3, 70}, 6, {5}, 300, true, VIEW("\1\0\2\0"), VIEW(U64("\3") "\11\2\1r"), parts};
+    return (struct commit_step){.kind = kind,
+                                .id = {3, 70},
+                                .lowest_open = 6,
+                                .latest = {5},
+                                .patience_ms = 300,
+                                .keeps_read_locks = true,
+                                .partitions = VIEW("\1\0\2\0"),
+                                .receipts = VIEW(U64("\3") "\11\2\1r"),
+                                .parts = parts};
 }
 
 static bool is_valid(struct commit_step step) {
@@ -116,11 +124,29 @@ static void only_a_successful_answer_has_a_status(void **state) {
     }
 }
 
+static void the_flags_of_a_step_come_back(void **state) {
+    (void)state;
+    for (unsigned bits = 0; bits < 1U << 3; bits++) {
+        struct commit_step sent = step_with(STEP_PREPARE, VIEW(PART_1));
+        struct commit_step read;
+        struct buffer bytes = {0};
+        sent.is_unsynced = (bits & 1) != 0;
+        sent.names_read_keys = (bits & 2) != 0;
+        sent.keeps_read_locks = (bits & 4) != 0;
+        commit_step_write(&bytes, &sent);
+        assert_true(commit_step_decode(buffer_view(&bytes), &read));
+        assert_int_equal(read.is_unsynced, sent.is_unsynced);
+        assert_int_equal(read.names_read_keys, sent.names_read_keys);
+        assert_int_equal(read.keeps_read_locks, sent.keeps_read_locks);
+        buffer_release(&bytes);
+    }
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_step_comes_back_with_its_locks),      cmocka_unit_test(a_step_names_each_partition_once),
         cmocka_unit_test(malformed_steps_are_refused),           cmocka_unit_test(each_kind_of_question_comes_back),
-        cmocka_unit_test(only_a_successful_answer_has_a_status),
+        cmocka_unit_test(only_a_successful_answer_has_a_status), cmocka_unit_test(the_flags_of_a_step_come_back),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -32,15 +32,14 @@ static int teardown(void **state) {
 
 /* ---- the answer to LOCK ---- */
 
-static struct held_message held_with(const struct view *reserved, size_t count) {
+static struct held_message held_example(void) {
     return (struct held_message){
         .hold = 7,
         .holder = {"a node's id"},
         .holder_shard = 63,
         .stamp = {.dot = {UINT64_MAX, 300}, .time = {12345}, .mark = 9},
         .object = VIEW("an object"),
-        .reserved = reserved,
-        .reserved_count = count,
+
     };
 }
 
@@ -48,7 +47,7 @@ static void assert_held_comes_back(struct fixture *fixture, const struct held_me
     struct held_message read;
     buffer_clear(&fixture->bytes);
     held_message_encode(&fixture->bytes, message);
-    assert_true(held_message_decode(buffer_view(&fixture->bytes), &fixture->arena, &read));
+    assert_true(held_message_decode(buffer_view(&fixture->bytes), &read));
     assert_int_equal(read.hold, message->hold);
     assert_true(node_id_equal(read.holder, message->holder));
     assert_int_equal(read.holder_shard, message->holder_shard);
@@ -56,18 +55,11 @@ static void assert_held_comes_back(struct fixture *fixture, const struct held_me
     assert_int_equal(read.stamp.time.value, message->stamp.time.value);
     assert_int_equal(read.stamp.mark, message->stamp.mark);
     assert_true(view_equal(read.object, message->object));
-    assert_int_equal(read.reserved_count, message->reserved_count);
-    for (size_t i = 0; i < read.reserved_count; i++) {
-        assert_true(view_equal(read.reserved[i], message->reserved[i]));
-    }
 }
 
 static void a_held_key_comes_back(void **state) {
     struct fixture *fixture = *state;
-    const struct view reserved[] = {VIEW("first"), VIEW(""), VIEW("third")};
-    struct held_message message = held_with(reserved, 3);
-    assert_held_comes_back(fixture, &message);
-    message.reserved_count = 0;
+    struct held_message message = held_example();
     assert_held_comes_back(fixture, &message);
     message.object = (struct view){0};
     assert_held_comes_back(fixture, &message);
@@ -75,19 +67,12 @@ static void a_held_key_comes_back(void **state) {
 
 static void a_held_key_that_was_cut_does_not(void **state) {
     struct fixture *fixture = *state;
-    const struct view reserved[] = {VIEW("first"), VIEW("second")};
-    struct held_message message = held_with(reserved, 0);
+    const struct held_message message = held_example();
     struct held_message read;
-    held_message_encode(&fixture->bytes, &message);
-    size_t least = buffer_size(&fixture->bytes);
-    message.reserved_count = 2;
-    buffer_clear(&fixture->bytes);
     held_message_encode(&fixture->bytes, &message);
     struct view bytes = buffer_view(&fixture->bytes);
     for (size_t size = 0; size < bytes.size; size++) {
-        /* Between elements it is another message. */
-        bool is_whole = size == least || size == least + 1 + 5;
-        assert_true(held_message_decode(view_slice(bytes, 0, size), &fixture->arena, &read) == is_whole);
+        assert_false(held_message_decode(view_slice(bytes, 0, size), &read));
     }
 }
 

@@ -53,7 +53,6 @@ static void malformed_changes_are_refused(void **state) {
         VIEW("\11" ID),
         VIEW("\3" ID "\0"),
         VIEW("\3" U64("\3") VARINT_2_POWER_63),
-        VIEW("\1\7" U64("\5") "\0\1k\0"),           /* an empty delta */
         VIEW("\1\7" U64("\5") "\14" ID "\12\1r"),   /* a receipt whose lowest open number is negative */
         VIEW("\2" ID "\12\2\6\0\7" U64("\5") "\0"), /* likewise for the transaction */
         VIEW("\2" ID "\1\0\7" U64("\5") "\0"),      /* no first partition */
@@ -138,6 +137,22 @@ static void malformed_images_are_refused(void **state) {
     }
 }
 
+static void a_prepared_entry_can_lock_a_key_without_a_delta(void **state) {
+    (void)state;
+    struct buffer bytes = {0};
+    struct log_change change = {.kind = LOG_PREPARE, .id = {3, 9}, .lowest_open = 8, .partitions = VIEW("\6\0")};
+    struct log_write write;
+    log_change_write(&bytes, &change);
+    log_write_add(&bytes, &(struct log_write){.key = VIEW("read")});
+    log_write_add(&bytes, &(struct log_write){VIEW("k"), VIEW("d")});
+    assert_true(log_change_decode(buffer_view(&bytes), &change));
+    struct reader writes = reader_of(change.writes);
+    assert_true(log_write_read(&writes, &write) && view_equal(write.key, VIEW("read")) && write.delta.size == 0);
+    assert_true(log_write_read(&writes, &write) && view_equal(write.delta, VIEW("d")));
+    assert_true(!log_write_read(&writes, &write) && reader_finished(&writes));
+    buffer_release(&bytes);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_change_has_the_documented_layout),
@@ -146,6 +161,7 @@ int main(void) {
         cmocka_unit_test(a_greater_term_wins_over_a_greater_index),
         cmocka_unit_test(an_image_has_the_documented_layout),
         cmocka_unit_test(malformed_images_are_refused),
+        cmocka_unit_test(a_prepared_entry_can_lock_a_key_without_a_delta),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

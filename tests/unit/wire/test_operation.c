@@ -27,7 +27,7 @@ static const struct example {
     {{.kind = OPERATION_READ}, {.kind = 1}},
     {{.kind = OPERATION_READ, .flags = OPERATION_AT_FIRST, .read.is_watch = true}, {1, BIT(20), 1, 0, 0}},
     {{.kind = OPERATION_READ_WHOLE, .may_postpone = true, .read_whole = {9}}, {1, BIT(19) | BIT(22), 9, 0, 0}},
-    {{.kind = OPERATION_QUERY, .flags = OPERATION_DELEGATED}, {1, BIT(14) | BIT(28), 0, 0, 0}},
+    {{.kind = OPERATION_QUERY, .flags = OPERATION_WITHOUT_MAJORITY}, {1, BIT(14) | BIT(26), 0, 0, 0}},
     {{.kind = OPERATION_WAIT_FOR_ITEM, .flags = OPERATION_FOR_MOVE, .wait_for_item = {50, 0, 7}},
      {1, BIT(14) | BIT(15) | BIT(23), 50, 7, 0}},
     {{.kind = OPERATION_COMBINE}, {1, BIT(30), 0, 0, 0}},
@@ -56,20 +56,18 @@ static const struct example {
     {{.kind = OPERATION_RESTORE, .restore = {.is_checked = true}}, {8, BIT(3), 0, 0, 0}},
     {{.kind = OPERATION_MERGE, .merge.locked_at = 4}, {14, 0, 0, 4, 0}},
     {{.kind = OPERATION_CALL, .flags = OPERATION_AT_FIRST}, {24, BIT(20), 0, 0, 0}},
-    {{.kind = OPERATION_INSPECT, .inspect = {64, false}}, {4, 0, 64, 0, 0}},
-    {{.kind = OPERATION_INSPECT, .inspect = {64, true}}, {4, 0, 64, 1, 0}},
+    {{.kind = OPERATION_INSPECT, .inspect = {64, false, false}}, {4, 0, 64, 0, 0}},
+    {{.kind = OPERATION_INSPECT, .inspect = {64, true, false}}, {4, 0, 64, 1, 0}},
+    {{.kind = OPERATION_INSPECT, .inspect.asks_majority = true}, {4, 0, 0, 2, 0}},
     {{.kind = OPERATION_READ_NODES}, {4, BIT(25), 0, 0, 0}},
     {{.kind = OPERATION_TRANSFER_STEP}, {4, BIT(29), 0, 0, 0}},
     {{.kind = OPERATION_SETTLE, .settle.is_decided = true}, {11, 0, 1, 0, 0}},
-    {{.kind = OPERATION_SETTLE, .settle = {true, true, false}}, {11, 0, 1, 2, 0}},
-    {{.kind = OPERATION_SETTLE, .settle.has_spare_record = true}, {11, 0, 0, 4, 0}},
-    {{.kind = OPERATION_REDO, .redo = {REDO_DROP, 0}}, {13, 0, 1, 0, 0}},
-    {{.kind = OPERATION_REDO, .redo = {REDO_WRITE, 7}}, {13, 0, 2, 7, 0}},
+    {{.kind = OPERATION_SETTLE, .settle = {true, true}}, {11, 0, 1, 2, 0}},
+    {{.kind = OPERATION_REDO, .redo = {REDO_DROP}}, {13, 0, 1, 0, 0}},
     {{.kind = OPERATION_UPKEEP, .upkeep = {8}}, {2, BIT(27), 0, 8, 0}},
     {{.kind = OPERATION_COMMIT_STEP}, {.kind = 17}},
     {{.kind = OPERATION_ASK_LEADER, .ask_leader.partition = 9}, {18, 0, 9, 0, 0}},
-    {{.kind = OPERATION_ASK_LEADER, .ask_leader = {9, true}}, {18, 0, 9, 1, 0}},
-    {{.kind = OPERATION_INQUIRE}, {19, 0, 0, 0, 0}},
+    {{.kind = OPERATION_ASK_LEADER, .ask_leader = {9, 4}}, {18, 0, 9, 4, 0}},
     {{.kind = OPERATION_FLUSH}, {.kind = 5}},
     {{.kind = OPERATION_KEYSPACES}, {.kind = 6}},
     {{.kind = OPERATION_MEMBERS}, {.kind = 7}},
@@ -183,9 +181,9 @@ static struct message_operation sent_and_received(const struct message_operation
     return received;
 }
 
-static void an_attempt_is_logged_or_has_witnesses(void **state) {
+static void an_attempt_comes_back(void **state) {
     (void)state;
-    const struct attempt attempts[] = {{{3, 70}, 6, false, {0}}, {{3, 70}, 70, true, {0}}, {{3, 70}, 0, false, {4, 5}}};
+    const struct attempt attempts[] = {{{3, 70}, 6, false}, {{3, 70}, 70, true}};
     struct message_operation sent = {.hopped = true, .operation = {.kind = OPERATION_UPDATE, .deadline_ms = 1}};
     for (size_t i = 0; i < sizeof(attempts) / sizeof(attempts[0]); i++) {
         sent.operation.attempt = attempts[i];
@@ -195,7 +193,6 @@ static void an_attempt_is_logged_or_has_witnesses(void **state) {
         assert_true(received.hopped && received.sender_confirms == sent.sender_confirms);
         assert_true(attempt_id_equal(attempt->id, attempts[i].id) && attempt->lowest_open == attempts[i].lowest_open);
         assert_int_equal(attempt->is_repeated, attempts[i].is_repeated);
-        assert_memory_equal(attempt->witnesses, attempts[i].witnesses, sizeof(attempt->witnesses));
     }
     sent.operation.attempt = (struct attempt){.id = {3, 70}, .lowest_open = 71};
     assert_int_equal(sent_and_received(&sent).operation.attempt.id.number, 0);
@@ -223,7 +220,7 @@ int main(void) {
         cmocka_unit_test(each_kind_keeps_its_encoding),
         cmocka_unit_test(a_footprint_survives_beside_a_client),
         cmocka_unit_test(flags_that_contradict_each_other_are_refused),
-        cmocka_unit_test(an_attempt_is_logged_or_has_witnesses),
+        cmocka_unit_test(an_attempt_comes_back),
         cmocka_unit_test(a_result_keeps_what_the_log_has_added),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

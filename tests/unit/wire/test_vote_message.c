@@ -30,11 +30,12 @@ static void votes_come_back_with_any_of_their_parts(void **state) {
     (void)state;
     struct buffer image = {0};
     log_head_write(&image, &(struct log_head){.term = term, .index = 5});
-    for (unsigned bits = 0; bits < 1U << 6; bits++) {
+    for (unsigned bits = 0; bits < 1U << 7; bits++) {
         const struct vote sent = {.kind = (enum vote_kind)(bits & 3),
                                   .partition = {9},
                                   .id = 300,
                                   .is_in_sync = (bits & 4) != 0,
+                                  .may_lack_unsynced = (bits & 64) != 0,
                                   .has_promise = (bits & 8) != 0,
                                   .has_root = (bits & 16) != 0,
                                   .promise = term,
@@ -46,6 +47,7 @@ static void votes_come_back_with_any_of_their_parts(void **state) {
         assert_true(vote_decode(body_of(&frame, MESSAGE_VOTE), &read));
         assert_true(read.kind == sent.kind && read.partition.value == 9 && read.id == 300);
         assert_true(read.is_in_sync == sent.is_in_sync && view_equal(read.log, sent.log));
+        assert_int_equal(read.may_lack_unsynced, sent.may_lack_unsynced);
         assert_true(read.has_promise == sent.has_promise && read.has_root == sent.has_root);
         assert_int_equal(term_compare(&read.promise, &term) == 0, sent.has_promise);
         assert_int_equal(digest_equal(read.root, sent.root), sent.has_root);
@@ -60,7 +62,7 @@ static void malformed_votes_are_refused(void **state) {
     assert_true(vote_decode(VIEW("\0\1\0\7"), &read));
     assert_false(vote_decode(VIEW("\0\1\0\7no image"), &read));
     assert_false(vote_decode(VIEW("\x08\1\0\7"), &read)); /* its promise is missing */
-    assert_false(vote_decode(VIEW("\x20\1\0\7"), &read));
+    assert_false(vote_decode(VIEW("\x40\1\0\7"), &read));
 }
 
 int main(void) {

@@ -14,8 +14,8 @@ struct forest_limits collections_limits(const struct shard *shard, struct view k
 }
 
 bool collections_is_linearizable(const struct shard *shard, struct view key) {
-    const struct keyspace *keyspace = shard->has_leaders ? keyspace_of_key(shard->options.keyspaces, key) : NULL;
-    return keyspace != NULL && keyspace_is_linearizable(keyspace) && !keyspace_switches_key(keyspace, key);
+    const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, key);
+    return keyspace_is_linearizable(keyspace) && !keyspace_switches_key(keyspace, key);
 }
 
 bool collections_have_gaps(struct shard *shard, struct view object_bytes) {

@@ -37,7 +37,7 @@ struct collection_access *collections_access(struct shard *shard, struct partiti
 static enum storage_status write_view(struct collection_access *access, const struct copy *copy, struct orset *set) {
     struct object object = part_commit(&copy->object, set);
     replica_trace_stored(access->shard, access->key, &object, true);
-    enum storage_status status = replica_write(access->shard, access->partition, access->key, copy, &object, 0, 0);
+    enum storage_status status = replica_write(access->shard, access->partition, access->key, copy, &object, 0);
     return status == STORAGE_ERROR ? STORAGE_ERROR : STORAGE_FOUND;
 }
 

@@ -39,6 +39,7 @@ void informed_init(struct shard *shard) {
     if (MUTANT(CRASH_DISTRUSTS_SYNC) && shard->options.may_lack_unsynced && shard->options.keyspaces->version > 0) {
         unsynced_keys_init_all(&informed->unsynced);
     }
+    informed->had_unsynced_keys = !unsynced_keys_is_empty(&informed->unsynced);
     shard->options.unsynced = NULL;
     informed->doubt.is_total = shard->options.is_refilling;
     informed->doubt.has_unsynced = shard->options.may_lack_unsynced;
@@ -113,7 +114,7 @@ bool informed_equals_neighbours(const struct shard *shard, struct partition part
 void informed_meet(struct shard *shard, struct partition partition, struct member_index peer) {
     shard->informed->met_with[partition.value] |=
         ring_replica_bit(shard->ring, partition, peer) | ring_replica_bit(shard->ring, partition, shard->self);
-    if (informed_equals_neighbours(shard, partition) || MUTANT(INFORMED_BY_ONE)) {
+    if (informed_equals_neighbours(shard, partition)) {
         met_all(shard, partition);
     }
 }

@@ -22,6 +22,7 @@ struct informed {
     uint32_t met_count;            /* of the partitions that this shard holds */
     bool is_idle_settled;          /* see informed_settle_idle() */
     uint64_t rounds;               /* of exchange that this shard began */
+    bool had_unsynced_keys;        /* `unsynced` was not empty at the start */
     struct unsynced_keys unsynced; /* the keys whose acknowledged writes a crash may have lost */
     bool *is_withheld;             /* by partition */
     uint32_t withheld_count;

@@ -124,7 +124,7 @@ static void add_object(struct shard *shard, struct ingestion *ingestion, struct 
         record_encode(&shard->record, &missing.record.local, &object);
         (void)stage(shard, ingestion, partition, key, buffer_view(&shard->record));
     } else if (replica_load(shard, partition, key, &copy) == STORAGE_ABSENT) {
-        (void)replica_write(shard, partition, key, &copy, &object, 0, 0);
+        (void)replica_write(shard, partition, key, &copy, &object, 0);
     }
 }
 

@@ -24,7 +24,6 @@ struct atomic_batch {
     uint32_t pending;    /* keys whose commit has not ended */
     uint32_t done;
     bool is_decided;
-    bool has_spare_record;
     bool is_committing;
     bool is_in_doubt;
     enum outcome failure;
@@ -64,7 +63,7 @@ static void end(struct shard *shard, struct atomic_batch *batch, struct result r
 /* What has become of the version of a lock that ends without a write by this module. */
 enum lock_ending {
     LOCK_UNUSED,
-    LOCK_WRITTEN,      /* from the redo record, to W nodes; or a spare record may still write it */
+    LOCK_WRITTEN,      /* from the redo record, to W nodes */
     LOCK_IN_DOUBT,     /* a replay of the record may write it */
     LOCK_AWAITS_DELTA, /* the transaction is about to write it from the record */
 };
@@ -74,11 +73,6 @@ static enum lock_ending ending_of(struct shard *shard, const struct settle_part 
     struct key_delta delta;
     const bool is_in_record = key_delta_decode(part->changes, &shard->scratch, &delta) && delta.staged_tree == 0;
     return is_in_record ? LOCK_AWAITS_DELTA : LOCK_IN_DOUBT;
-}
-
-/* If the refusal is lost, the sender writes its spare record, so the lock's dots must not be used again. */
-static enum lock_ending undecided_ending(bool has_spare_record) {
-    return has_spare_record ? LOCK_WRITTEN : LOCK_UNUSED;
 }
 
 static void unlock(struct shard *shard, struct request *request, enum lock_ending ending) {
@@ -102,8 +96,7 @@ static void fail_with(struct shard *shard, struct atomic_batch *batch, struct re
         struct request *request = request_find(shard, part.hold);
         if (request != NULL && origin_has(&request->origin, REQUESTER_COMMITS_LOCKS) &&
             request->origin.token == batch->id) {
-            unlock(shard, request,
-                   batch->is_decided ? ending_of(shard, &part) : undecided_ending(batch->has_spare_record));
+            unlock(shard, request, batch->is_decided ? ending_of(shard, &part) : LOCK_UNUSED);
         }
     }
     end(shard, batch, result);
@@ -180,22 +173,6 @@ static bool load(struct shard *shard, struct atomic_batch *batch, struct change 
     return status == STORAGE_ABSENT || goes_on(shard, batch, change, status);
 }
 
-/* Whether a SET that the transaction has read has had its second round since, at another coordinator. That round would
- * win over the transaction's write, although the transaction came after the SET. */
-static bool was_rewritten(const struct object *read, const struct object *now) {
-    for (uint32_t i = 0; i < read->value_count; i++) {
-        const struct value *value = &read->values[i];
-        bool is_set = !value_is_element(value) && !value_is_counter(value);
-        bool is_replaced = context_contains(&now->context, value->dot) && object_find(now, value->dot) == NULL;
-        for (uint32_t at = 0; is_set && is_replaced && at < now->value_count; at++) {
-            if (now->values[at].dot.actor == value->dot.actor) {
-                return true;
-            }
-        }
-    }
-    return false;
-}
-
 /* Values that have arrived under the lock count as later writes. New elements cannot: a transaction that has not seen
  * them could pop an item twice, or rename only a part of a collection. */
 static bool has_same_part(const struct object *read, const struct object *now) {
@@ -217,7 +194,7 @@ static enum storage_status take_delta(struct shard *shard, struct change *change
     struct object read;
     const struct held_message granted = merge_write_decode_lock(shard, request, &read);
     if (!local_actor_equal(&change->copy.record.local, &request->write.version.before) ||
-        was_rewritten(&read, stored) || !has_same_part(&read, stored)) {
+        !has_same_part(&read, stored)) {
         return STORAGE_ABSENT;
     }
     if (!key_delta_decode(change->part.changes, &shard->scratch, &change->delta) ||
@@ -294,8 +271,7 @@ static void commit_all(struct shard *shard, struct atomic_batch *batch, struct c
     const uint64_t id = batch->id;
     const struct partition partition = changes[0].request->partition;
     struct view *keys = ARENA_ARRAY(&shard->scratch, struct view, count);
-    bool may_tear =
-        count > 1 && (!batch->is_decided || batch->has_spare_record); /* a stored redo record would complete it */
+    bool may_tear = count > 1 && !batch->is_decided; /* a stored redo record would complete it */
     batch->is_committing = true;
     shard->atomic_batches->written++;
     shard->options.storage.begin_atomic(shard->options.storage.self);
@@ -304,6 +280,8 @@ static void commit_all(struct shard *shard, struct atomic_batch *batch, struct c
         struct request *request = changes[i].request;
         blob_give(&shard->blobs, &request->reply.object);
         request->write.arrivals = changes[i].delta.arrivals;
+        request->operation.flags |=
+            request_needs_leader(request) ? OPERATION_SLOPPY : 0; /* no log can hold a staged tree */
         keys[i] = changes[i].part.key;
         may_tear = may_tear || changes[i].delta.staged_tree != 0;
         commit_draft(shard, request, &changes[i].copy, &changes[i].draft, NULL, &(struct write_log){0});
@@ -405,7 +383,7 @@ static void unlock_all(struct shard *shard, const struct operation *settle) {
         struct request *request = locks_find(shard, part.hold, part.key);
         if (request != NULL) {
             unlock(shard, request,
-                   !settle->settle.is_decided  ? undecided_ending(settle->settle.has_spare_record)
+                   !settle->settle.is_decided  ? LOCK_UNUSED
                    : settle->settle.is_written ? LOCK_WRITTEN
                                                : ending_of(shard, &part));
         }
@@ -447,7 +425,6 @@ void atomic_batch_begin(struct shard *shard, const struct operation *operation, 
     batch->origin = asker;
     batch->message = blob_copy(&shard->blobs, settle.value);
     batch->is_decided = settle.settle.is_decided;
-    batch->has_spare_record = settle.settle.has_spare_record;
     batch->count = survey.changed_keys;
     batch->pending = survey.changed_keys;
     map_insert(&shard->atomic_batches->map, &batch->node, batch->id);

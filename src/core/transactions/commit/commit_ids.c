@@ -1,6 +1,6 @@
 #include "transactions/commit/commit_ids.h"
 
-#include "failover/attempts.h"
+#include "coordinator/attempts.h"
 #include "shared/shard_state.h"
 
 struct commits {

@@ -11,7 +11,7 @@
 
 struct transaction_key;
 
-enum commit_stage { STAGE_PREPARING, STAGE_PROPOSING, STAGE_STORING, STAGE_BATCH, STAGE_STORING_SPARE, STAGE_MERGING };
+enum commit_stage { STAGE_PREPARING, STAGE_STORING, STAGE_BATCH, STAGE_MERGING };
 
 enum commit_state {
     COMMIT_UNDER_WAY,
@@ -21,30 +21,41 @@ enum commit_state {
     COMMIT_REFUSED,    /* nothing was written; see the transaction's `failure` */
 };
 
-enum round_stage { ROUND_PLANNED, ROUND_SENT, ROUND_ASKING, ROUND_COMMITTED, ROUND_ABORTED, ROUND_IN_DOUBT };
+enum round_stage {
+    ROUND_PLANNED,
+    ROUND_SENT,
+    ROUND_ASKING,
+    ROUND_COMMITTED,
+    ROUND_COPYING,
+    ROUND_ABORTED,
+    ROUND_IN_DOUBT
+};
 
 struct transaction_commit {
     enum commit_stage stage;
     struct redo *redo;                     /* or NULL */
-    struct transaction_key *batch;         /* a changed key of the atomic batch, or NULL if there is no batch */
-    bool is_one_slot;                      /* the batch has all changed keys, and not only a transfer's destination */
-    bool is_decided;                       /* the record has been sent, to a keeper or a witness */
-    bool needs_witness;                    /* transaction_receipts.h */
-    bool is_record_spare;                  /* the record is stored only if the batch cannot finish the commit */
+    struct transaction_key *batch;         /* the destination of a transfer, or NULL */
+    bool is_decided;                       /* the record has been sent to a keeper */
     bool has_transferred;                  /* its transfer has finished under the present locks */
     uint64_t label;                        /* the garbage-collection epoch before the first key was locked */
-    uint64_t breaks;                       /* the count at that time (handover/lock_breaks.h) */
+    bool is_sloppy;                        /* a lock has no leader, or the locks are in several regions */
+    uint8_t lock_regions;                  /* a bit for each region that has granted a lock */
     bool has_leaders_time;                 /* a leader has granted a lock, and its time has been taken */
     enum write_obstacle obstacle;          /* that one of the changes would meet at its lock holder */
     const struct transaction_key *expired; /* a key that is written after it had expired, or NULL */
     bool is_too_large;                     /* one key's change does not fit into a message */
     struct wall_time renewal_deadline;     /* the earliest of its keys (shared/renewals.h) */
-    /* Only for linearizable keys (one_round.h). `stage` then stays PREPARING. */
+    /* Only for a commit through the logs (one_round.h). `stage` then stays PREPARING. */
     enum round_stage round;
     enum commit_step_kind step;
     struct commit_id *id;          /* or NULL */
     struct transaction_key *first; /* the first key of the first partition */
     bool publishes;                /* its locks last until its messages are published */
+    bool names_read_keys;          /* in its prepared entries, which lock them until the outcome */
+    bool needs_copies;             /* a changed key does (coordinator/extra_copies.h) */
+    bool has_eventual_change;      /* a changed key is not linearizable */
+    bool has_replaced_expired;     /* the delta of `expired` has been sent to its leader */
+    bool needs_sync;               /* a changed key has `durability sync` */
     bool has_doubt;                /* a step has ended in doubt */
     bool has_earlier_reply;        /* of another copy of its forwarded request */
     uint64_t horizon;              /* that has passed the id of its forwarded request; or 0 */
@@ -61,8 +72,8 @@ struct key_commit {
     uint64_t staged_tree;         /* the id of the one that replaces it, or 0 */
     uint8_t holder_shard;
     bool is_in_batch;           /* it has been sent in the atomic batch */
-    struct wall_time judged_at; /* linearizable: its leader counts what was due by then as expired */
-    struct wall_time relied_on; /* linearizable: the latest expiry after that which the run has seen, or 0 */
+    struct wall_time judged_at; /* unless this is 0, its leader counts what was due by then as expired */
+    struct wall_time relied_on; /* the latest expiry after that which the run has seen, or 0 */
 };
 
 #endif

@@ -102,6 +102,8 @@ static void encode_header(struct shard *shard, const struct transaction *transac
                                    .lowest_open = commit->id->lowest_open,
                                    .latest = commit->latest,
                                    .patience_ms = kind == STEP_PREPARE ? patience_ms(shard, transaction) : 0,
+                                   .is_unsynced = commit->written_bytes > 0 && !commit->needs_sync,
+                                   .names_read_keys = commit->names_read_keys,
                                    .keeps_read_locks = commit->publishes,
                                    .partitions = buffer_view(partitions),
                                    .receipts = others != NULL ? transaction_receipts(shard, transaction) : VIEW("")});

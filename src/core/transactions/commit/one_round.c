@@ -3,9 +3,10 @@
 #include "base/mutant.h"
 #include "consensus/expiry_time.h"
 #include "consensus/leader.h"
+#include "coordinator/extra_copies.h"
 #include "coordinator/repeats.h"
 #include "coordinator/rerouting.h"
-#include "failover/attempts.h"
+#include "coordinator/attempts.h"
 #include "links/progress.h"
 #include "routing/leader_questions.h"
 #include "routing/router.h"
@@ -34,6 +35,16 @@ bool one_round_use_key(struct shard *shard, struct transaction_key *key, const s
     return expiry_time_between(object, key->transaction->chance.wall, key->commit.judged_at, &shard->scratch).ms == 0;
 }
 
+static struct operation write_of(const struct shard *shard, const struct transaction_key *key) {
+    const struct operation *operation = &key->transaction->operation;
+    return (struct operation){.kind = OPERATION_PUT,
+                              .key = blob_view(&key->name),
+                              .write_quorum = operation->write_quorum,
+                              .awaits_all_regions = operation->awaits_all_regions,
+                              .deadline_ms = shard->options.deadline_ms,
+                              .client = operation->client};
+}
+
 void one_round_prepare_key(struct shard *shard, struct transaction_key *key, const struct draft *after,
                            struct object delta) {
     struct transaction_commit *commit = &key->transaction->commit;
@@ -42,6 +53,13 @@ void one_round_prepare_key(struct shard *shard, struct transaction_key *key, con
     delta.context.greatest = hybrid_time_max(delta.context.greatest, key->commit.locked_at);
     commit->latest =
         hybrid_time_max(commit->latest, hybrid_time_max(delta.context.greatest, object_greatest_time(&after->object)));
+    const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, blob_view(&key->name));
+    commit->needs_sync |= keyspace->durability == DURABILITY_SYNC;
+    if (!keyspace_is_linearizable(keyspace)) {
+        const struct operation write = write_of(shard, key);
+        commit->has_eventual_change = true;
+        commit->needs_copies |= extra_copies_are_needed(shard, &write);
+    }
     buffer_clear(&key->changes);
     commit_change_write(&key->changes, &(struct commit_change){after->stamp.dot.n - 1, after->arrivals, {0}});
     object_encode(&key->changes, &delta);
@@ -60,7 +78,7 @@ static bool choose_first(const struct shard *shard, struct transaction *transact
                               : !node_id_equal(first->holder, self))) {
     }
     transaction->commit.first = first != NULL ? first : commit_steps_next_partition(transaction, NULL);
-    return attempted == NULL || (first != NULL && attempt_is_logged(&attempted->attempt));
+    return attempted == NULL || first != NULL;
 }
 
 static enum commit_state refuse(struct shard *shard, struct transaction *transaction, struct result refusal) {
@@ -85,8 +103,11 @@ static enum commit_state send_steps(struct shard *shard, struct transaction *tra
     if (!choose_first(shard, transaction, is_logged ? attempted : NULL)) {
         return refuse(shard, transaction, (struct result){.outcome = OUTCOME_NOREPLICAS, .reason = REASON_NO_RECEIPT});
     }
-    commit->publishes = transaction->published.size > 0 && !MUTANT(PUBLISH_AFTER_UNLOCK);
+    commit->publishes = (transaction->published.size > 0 && !MUTANT(PUBLISH_AFTER_UNLOCK)) ||
+                        (transaction->events.size > 0 && commit->has_eventual_change);
     commit->step = !is_logged ? STEP_CONFIRM : partitions == 1 && !commit->publishes ? STEP_WRITE : STEP_PREPARE;
+    /* A read can pass the lock of an eventual key, and must not follow a write that has followed this transaction. */
+    commit->names_read_keys = commit->has_eventual_change && commit->step == STEP_PREPARE;
     commit->id = commit_id_open(shard);
     commit->round = ROUND_SENT;
     commit_steps_send(shard, transaction, commit->step);
@@ -113,9 +134,9 @@ static void ask_first_partition(struct shard *shard, struct transaction *transac
     ENSURE(commit->round == ROUND_ASKING && commit->asks_until.ns > shard_now(shard).ns);
     commit->asked_at = shard_now(shard);
     transaction->awaited++;
-    leader_question_send_for_key(shard, blob_view(&commit->first->name),
-                                 (struct leader_question){QUESTION_STATUS, commit->id->id},
-                                 (uint32_t)min_u64(left_ms, shard->options.deadline_ms), &origin);
+    leader_question_send_to_region(shard, commit->lock_regions, blob_view(&commit->first->name),
+                                   (struct leader_question){QUESTION_STATUS, commit->id->id},
+                                   (uint32_t)min_u64(left_ms, shard->options.deadline_ms), &origin);
 }
 
 /* A question that fails at once has found no majority, which is worth waiting for only until the deadline. */
@@ -169,8 +190,13 @@ static void take_refusal(struct shard *shard, struct transaction *transaction, c
 
 void one_round_answered(struct shard *shard, struct transaction *transaction, const struct result *result) {
     struct transaction_commit *commit = &transaction->commit;
-    ENSURE(is_undecided(commit) || commit->round == ROUND_ABORTED);
-    if (commit->round == ROUND_ASKING) {
+    if (commit->round == ROUND_COMMITTED && commit->has_replaced_expired) {
+        return; /* the commit is certain, whatever became of that write */
+    }
+    ENSURE(is_undecided(commit) || commit->round == ROUND_ABORTED || commit->round == ROUND_COPYING);
+    if (commit->round == ROUND_COPYING) {
+        transaction->is_in_doubt |= result->outcome != OUTCOME_DONE;
+    } else if (commit->round == ROUND_ASKING) {
         take_status(shard, transaction, commit_status_of(result));
     } else if (result->outcome == OUTCOME_INDOUBT && commit->step != STEP_CONFIRM) {
         commit->has_doubt = true;
@@ -199,20 +225,52 @@ static enum commit_state abort_all(struct shard *shard, struct transaction *tran
     return commit->has_earlier_reply ? COMMIT_DONE : COMMIT_LOST_LOCKS;
 }
 
-void one_round_finish(struct shard *shard, struct transaction *transaction) {
+static void write_copies(struct shard *shard, const struct transaction_key *key) {
+    const struct operation write = write_of(shard, key);
+    const struct origin origin = origin_of(shard->transactions->of_keys, key->id);
+    key->transaction->awaited++;
+    extra_copies_write(shard, &write, commit_change_decode(buffer_view(&key->changes)).delta,
+                       key->transaction->commit.label, &origin);
+}
+
+static bool writes_extra_copies(struct shard *shard, struct transaction *transaction) {
+    LIST_FOR_EACH (const struct transaction_key, key, link, &transaction->keys) {
+        const struct operation write = write_of(shard, key);
+        if (buffer_size(&key->changes) > 0 && extra_copies_are_needed(shard, &write)) {
+            transaction->commit.round = ROUND_COPYING;
+            write_copies(shard, key);
+        }
+    }
+    return transaction->commit.round == ROUND_COPYING;
+}
+
+/* A leader announces an expiry when it stores the write that replaces the key, and the events of that write must
+ * follow. */
+static bool replaces_expired_key(struct shard *shard, struct transaction_commit *commit) {
+    if (commit->expired == NULL || commit->has_replaced_expired || commit->step != STEP_PREPARE ||
+        commit->expired->transaction->is_linearizable) {
+        return false;
+    }
+    commit->has_replaced_expired = true;
+    write_copies(shard, commit->expired);
+    return true;
+}
+
+enum commit_state one_round_finish(struct shard *shard, struct transaction *transaction) {
     struct transaction_commit *commit = &transaction->commit;
     if (commit->round != ROUND_COMMITTED) {
-        return;
+        return COMMIT_DONE;
     }
     if (commit->step == STEP_PREPARE) {
         commit_steps_send(shard, transaction, STEP_COMMIT);
     }
     release_id(shard, commit, false);
     LIST_FOR_EACH (struct transaction_key, key, link, &transaction->keys) {
-        if (!commit->publishes || buffer_size(&key->changes) > 0) {
+        if (!commit->publishes || commit->names_read_keys || buffer_size(&key->changes) > 0) {
             key->state = KEY_FREE; /* its leader unlocks it */
         }
     }
+    return commit->needs_copies && writes_extra_copies(shard, transaction) ? COMMIT_UNDER_WAY : COMMIT_DONE;
 }
 
 enum commit_state one_round_advance(struct shard *shard, struct transaction *transaction) {
@@ -231,6 +289,9 @@ enum commit_state one_round_advance(struct shard *shard, struct transaction *tra
         ask_first_partition(shard, transaction);
         return COMMIT_UNDER_WAY;
     }
+    if (commit->round == ROUND_COPYING) {
+        return transaction->is_in_doubt ? COMMIT_IN_DOUBT : COMMIT_DONE;
+    }
     if (commit->round == ROUND_ABORTED) {
         return abort_all(shard, transaction);
     }
@@ -238,5 +299,5 @@ enum commit_state one_round_advance(struct shard *shard, struct transaction *tra
         release_id(shard, commit, true);
         return COMMIT_IN_DOUBT;
     }
-    return COMMIT_DONE;
+    return replaces_expired_key(shard, commit) ? COMMIT_UNDER_WAY : COMMIT_DONE;
 }

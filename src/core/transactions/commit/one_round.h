@@ -1,4 +1,4 @@
-/* Commits a transaction on linearizable keys, in place of the batches and the redo record of transaction_commit.h. The
+/* Commits a transaction whose keys are all locked at their leaders, in place of transaction_commit.h's redo record. The
  * transaction's own node stores nothing. It sends one step to each shard that holds its locks (participant.h).
  *
  *     PLANNED --> SENT --+--> all are committed --> COMMITTED --messages are published--> the outcome is sent
@@ -24,7 +24,7 @@ void one_round_prepare_key(struct shard *shard, struct transaction_key *key, con
 /* Does what comes next, when the transaction awaits no answer. After COMMIT_DONE, the caller publishes the
  * transaction's messages, and then calls one_round_finish(). */
 enum commit_state one_round_advance(struct shard *shard, struct transaction *transaction);
-void one_round_finish(struct shard *shard, struct transaction *transaction);
+enum commit_state one_round_finish(struct shard *shard, struct transaction *transaction);
 void one_round_answered(struct shard *shard, struct transaction *transaction, const struct result *result);
 
 #endif

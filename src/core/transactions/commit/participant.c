@@ -87,7 +87,7 @@ static bool is_first(const struct commit_step *step, const struct leader *leader
 static struct request *find_lock(const struct shard *shard, struct partition partition,
                                  const struct commit_lock *lock) {
     struct request *request = request_find(shard, lock->id);
-    const bool is_held = request != NULL && request->state == REQUEST_LOCKED && request_is_linearizable(request) &&
+    const bool is_held = request != NULL && request->state == REQUEST_LOCKED && request_needs_leader(request) &&
                          request->partition.value == partition.value &&
                          request->write.version.stamp.time.value == lock->locked_at.value;
     return is_held ? request : NULL;
@@ -112,7 +112,7 @@ static bool check_locks(struct shard *shard, struct checked_part *part, size_t *
         }
         request->lock.visit = visit;
         part->epoch = min_u64(part->epoch, request->epoch);
-        *ret_bytes += lock.change.size > 0 ? request->operation.key.size + lock.change.size + VARINT_BYTES_MOST : 0;
+        *ret_bytes += request->operation.key.size + lock.change.size + VARINT_BYTES_MOST;
     }
     return part->locks.size > 0;
 }
@@ -230,7 +230,7 @@ static struct view encode_change(struct shard *shard, const struct commit_step *
                                           .partitions = is_first(step, part->leader) ? step->partitions : first,
                                           .receipts = receipts_of(shard, step, part->leader, &shard->encoded)});
     for (struct commit_lock lock; commit_lock_read(&locks, &lock);) {
-        if (lock.change.size > 0) {
+        if (lock.change.size > 0 || step->names_read_keys) {
             log_write_add(&shard->record, &(struct log_write){request_find(shard, lock.id)->operation.key,
                                                               commit_change_decode(lock.change).delta});
         }
@@ -238,13 +238,23 @@ static struct view encode_change(struct shard *shard, const struct commit_step *
     return buffer_view(&shard->record);
 }
 
+static void trace_delta(struct shard *shard, const struct request *request, struct view bytes) {
+    struct object delta;
+    if (shard_traces_keys(shard) && !request_is_linearizable(request) &&
+        object_decode(bytes, &shard->scratch, &delta)) {
+        request_trace(shard, request, (struct trace_record){.kind = TRACE_PREPARED_DELTA, .object = &delta});
+    }
+}
+
 static void append_part(struct shard *shard, const struct commit_step *step, const struct checked_part *part) {
-    const uint64_t index = leader_append_encoded(shard, part->leader, encode_change(shard, step, part));
+    const uint64_t index =
+        leader_append_encoded(shard, part->leader, encode_change(shard, step, part), step->is_unsynced);
     struct reader locks = reader_of(part->locks);
     for (struct commit_lock lock; commit_lock_read(&locks, &lock);) {
         const struct commit_change change = commit_change_decode(lock.change);
         struct request *request = request_find(shard, lock.id);
-        if (change.delta.size > 0) {
+        if (change.delta.size > 0 || step->names_read_keys) {
+            trace_delta(shard, request, change.delta);
             locks_end(shard, request);
             blob_give(&shard->blobs, &request->reply.object);
             request->origin = (struct origin){.kind = ORIGIN_NOBODY};
@@ -257,6 +267,7 @@ static void append_part(struct shard *shard, const struct commit_step *step, con
         struct log_entry *prepared =
             CONTAINER_OF(leader_log(part->leader)->prepared.head.previous, struct log_entry, link);
         ENSURE(prepared->index == index);
+        prepared->is_unsynced = step->is_unsynced;
         prepared->due = instant_after_ms(shard_now(shard), step->patience_ms);
         shard->participants->prepared++;
     }
@@ -270,6 +281,7 @@ static void release_read_locks(struct shard *shard, const struct checked_part *p
     for (struct commit_lock lock; commit_lock_read(&locks, &lock);) {
         struct request *request = find_lock(shard, part->leader->partition, &lock);
         if (request != NULL) {
+            request->lock.may_be_in_record = false;
             request_leave(shard, request);
         }
     }

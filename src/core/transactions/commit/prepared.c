@@ -29,8 +29,10 @@ enum commit_status prepared_status(struct shard *shard, struct leader *leader, s
 }
 
 void prepared_commit(struct shard *shard, struct leader *leader, struct attempt_id id) {
-    if (partition_log_find_prepared(leader_log(leader), id) != NULL) {
-        (void)leader_append(shard, leader, &(struct log_change){.kind = LOG_COMMIT, .id = id});
+    const struct log_entry *prepared = partition_log_find_prepared(leader_log(leader), id);
+    const struct log_change commit = {.kind = LOG_COMMIT, .id = id};
+    if (prepared != NULL) {
+        (void)(prepared->is_unsynced ? leader_append_unsynced : leader_append)(shard, leader, &commit);
     }
 }
 
@@ -49,7 +51,8 @@ static void on_abort_committed(struct shard *shard, struct log_waiter *waiter, b
         struct request *holder = request_find(shard, locks->holders[i]);
         if (holder != NULL) {
             ENSURE(holder->state == REQUEST_AGREEING && holder->origin.kind == ORIGIN_NOBODY);
-            holder->write.round = 0;
+            holder->write.is_sent = false;
+            holder->lock.may_be_in_record = false;
             request_leave(shard, holder);
         }
     }

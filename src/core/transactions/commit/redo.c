@@ -1,6 +1,7 @@
 #include "transactions/commit/redo.h"
 
 #include "base/mutant.h"
+#include "coordinator/locks.h"
 #include "coordinator/no_ops.h"
 #include "coordinator/region_choice.h"
 #include "coordinator/rerouting.h"
@@ -12,9 +13,7 @@
 #include "replica/label.h"
 #include "replica/redo_log.h"
 #include "shared/shard_state.h"
-#include "transactions/commit/one_step.h"
 #include "version/object_codec.h"
-#include "wire/attempt_message.h"
 
 enum {
     PIECE_BYTES = 1024 * 1024,
@@ -29,9 +28,7 @@ enum {
     INSTALL_DEADLINES = 8,
 };
 
-enum redo_state { STATE_BUILDING, STATE_WRITING, STATE_STORING, STATE_DECIDED, STATE_CHECKING, STATE_MERGING };
-/* Whether a merge that a client waits for also waits for the other regions. */
-enum client_scope { SCOPE_OF_KEYSPACE, SCOPE_ALL_REGIONS, SCOPE_THIS_REGION };
+enum redo_state { STATE_BUILDING, STATE_STORING, STATE_DECIDED, STATE_CHECKING, STATE_MERGING };
 
 enum keeper_state { KEEPER_ASKED, KEEPER_FAILED, KEEPER_STORED };
 
@@ -62,14 +59,10 @@ struct redo {
     struct redo_header header;
     struct blob condition_key;
     uint8_t client_write_quorum;
-    uint8_t client_primary_quorum;
-    enum client_scope client_scope;
-    bool is_unstored; /* it has one key, and so needs no keepers */
     struct buffer entries;
     struct buffer piece_starts; /* size_t offsets into `entries`, of all pieces but the first */
     struct buffer is_written;   /* a byte for each entry */
     struct buffer locks;        /* of the entries; empty in a replay */
-    struct one_step *one_step;  /* or NULL */
     uint32_t unwritten;
     uint8_t regions; /* that have coordinated its merges, as in `struct result` */
 
@@ -143,9 +136,6 @@ static void redo_free(struct shard *shard, struct redo *redo) {
     }
     list_remove(&redo->link);
     blob_give(&shard->blobs, &redo->condition_key);
-    if (redo->one_step != NULL) {
-        one_step_leave(shard, redo->one_step);
-    }
     buffer_release(&redo->locks);
     buffer_release(&redo->entries);
     buffer_release(&redo->piece_starts);
@@ -328,9 +318,6 @@ static void take_keeper_answer(struct shard *shard, struct redo *redo, uint32_t 
 
 static void drop_everywhere(struct shard *shard, const struct redo *redo) {
     struct buffer id = {0};
-    if (redo->one_step != NULL) {
-        one_step_notify(shard, redo->one_step, REDO_DROP);
-    }
     redo_id_encode(&id, redo->header.id);
     for (uint32_t i = 0; i < redo->keeper_count; i++) {
         send_to_keeper(shard, redo, redo->keepers[i].id, REDO_DROP, buffer_view(&id), &nobody);
@@ -361,22 +348,12 @@ static void enter(struct shard *shard, struct redo *redo, enum redo_state state)
     redo->state = state;
     redo->round = (struct round){0};
     redo->retry_ms = 0;
-    redo->retry_at = state == STATE_WRITING || state == STATE_STORING ? instant_after_ms(shard_now(shard), HEARTBEAT_MS)
-                                                                      : shard_now(shard);
+    redo->retry_at = state == STATE_STORING ? instant_after_ms(shard_now(shard), HEARTBEAT_MS) : shard_now(shard);
 }
 
 static void decide(struct shard *shard, struct redo *redo) {
     trace(shard, redo, TRACE_REDO_DECIDED);
     enter(shard, redo, redo->is_owned ? STATE_DECIDED : STATE_CHECKING);
-}
-
-/* One slow lock holder must not keep the other keys from leaving their nodes. */
-static enum progress_made advance_writing(struct shard *shard, struct redo *redo) {
-    if (!may_retry(shard, redo)) {
-        return MUST_WAIT;
-    }
-    enter(shard, redo, STATE_STORING);
-    return STATE_ENDED;
 }
 
 /* A keeper that fails is replaced at once, and one that is slow gets company. When no node is left to ask, all are
@@ -401,10 +378,6 @@ static enum progress_made advance_storing(struct shard *shard, struct redo *redo
         return MUST_WAIT;
     }
     decide(shard, redo);
-    redo_log_decide(shard, redo->header.id);
-    if (redo->one_step != NULL) {
-        one_step_notify(shard, redo->one_step, REDO_DECIDE);
-    }
     return STATE_ENDED;
 }
 
@@ -475,14 +448,11 @@ static void send_merge(struct shard *shard, const struct redo *redo, const struc
         redo_lock_add(&shard->encoded, lock);
     }
     const bool has_client = redo->is_owned || redo->waiter.kind != ORIGIN_NOBODY;
-    const struct operation write = {
-        .kind = OPERATION_PUT, .key = entry->key, .awaits_all_regions = redo->client_scope == SCOPE_ALL_REGIONS};
+    const struct operation write = {.kind = OPERATION_PUT, .key = entry->key};
     const struct operation operation = {
         .kind = OPERATION_MERGE,
         .write_quorum = redo->client_write_quorum,
-        .primary_write_quorum = redo->client_primary_quorum,
-        .awaits_all_regions =
-            has_client && redo->client_scope != SCOPE_THIS_REGION && write_scope_is_all_regions(shard, &write),
+        .awaits_all_regions = has_client && write_scope_is_all_regions(shard, &write),
         .key = entry->key,
         .value = entry->delta,
         .context = arena_copy(&shard->scratch, buffer_view(&shard->encoded)),
@@ -534,8 +504,7 @@ static enum progress_made advance_merging(struct shard *shard, struct redo *redo
         send_merges(shard, redo);
     }
     extend_after_progress(shard, redo);
-    if (redo->unwritten == 0 || (redo->is_unstored && shard_now(shard).ns >= redo->until.ns) ||
-        MUTANT(REDO_DROPPED_EARLY)) {
+    if (redo->unwritten == 0 || MUTANT(REDO_DROPPED_EARLY)) {
         return RECORD_ENDED;
     }
     if (round->is_open && round->awaited == 0 && round->offset < buffer_size(&redo->entries)) {
@@ -555,9 +524,7 @@ static void answer_waiter(struct shard *shard, struct redo *redo, enum outcome o
 
 static void end(struct shard *shard, struct redo *redo) {
     const struct origin waiter = redo->waiter;
-    const struct result result = {.outcome = redo->state == STATE_MERGING && !(redo->is_unstored && redo->unwritten > 0)
-                                                 ? OUTCOME_DONE
-                                                 : OUTCOME_INDOUBT,
+    const struct result result = {.outcome = redo->state == STATE_MERGING ? OUTCOME_DONE : OUTCOME_INDOUBT,
                                   .regions = redo->regions,
                                   .detail = VIEW("")};
     drop_everywhere(shard, redo);
@@ -573,8 +540,7 @@ static void advance(struct shard *shard, struct redo *redo) {
     }
     redo->is_advancing = true;
     while (progress == STATE_ENDED) {
-        progress = redo->state == STATE_WRITING    ? advance_writing(shard, redo)
-                   : redo->state == STATE_STORING  ? advance_storing(shard, redo)
+        progress = redo->state == STATE_STORING    ? advance_storing(shard, redo)
                    : redo->state == STATE_CHECKING ? advance_checking(shard, redo)
                    : redo->state == STATE_MERGING  ? advance_merging(shard, redo)
                                                    : MUST_WAIT;
@@ -614,44 +580,13 @@ static void on_answer(struct shard *shard, uint64_t token, const struct result *
     advance(shard, redo);
 }
 
-/* Where all disks are slow, the one step still ends before the slow path that has begun meanwhile. */
-static void on_one_step_answer(struct shard *shard, uint64_t serial, const struct result *result) {
-    struct redo *redo = find(shard, serial);
-    ENSURE(redo != NULL);
-    if (result->outcome == OUTCOME_DONE && redo->state < STATE_DECIDED) {
-        shard->redos->written_in_one_step++;
-        redo->regions |= regions_of_result(shard, result);
-        redo->unwritten = 0;
-        decide(shard, redo);
-        advance(shard, redo);
-    } else if (redo->state == STATE_WRITING) {
-        enter(shard, redo, STATE_STORING);
-        advance(shard, redo);
-    }
-}
-
 /* ---- for the transaction ---- */
 
 static void begin_storing(struct shard *shard, struct redo *redo) {
     redo->begun = shard_now(shard);
     map_insert(&shard->redos->by_id, &redo->by_id, redo_id_hash(redo->header.id));
-    enter(shard, redo, redo->one_step != NULL ? STATE_WRITING : STATE_STORING);
-    if (redo->one_step != NULL) {
-        static const struct requester of_one_step = {.answer = on_one_step_answer};
-        const struct origin origin = origin_of(&of_one_step, redo->serial);
-        one_step_send(shard, redo->one_step, buffer_view(&redo->locks), &origin);
-    } else {
-        advance(shard, redo);
-    }
-}
-
-void redo_allow_one_step(struct shard *shard, struct redo *redo) {
-    const struct redo_piece record = {redo->header, 0, buffer_view(&redo->entries)};
-    redo->one_step = one_step_new(shard, &record, buffer_view(&redo->locks));
-}
-
-bool redo_took_one_step(const struct redo *redo) {
-    return redo->one_step != NULL && redo->unwritten == 0;
+    enter(shard, redo, STATE_STORING);
+    advance(shard, redo);
 }
 
 static void disown(struct shard *shard, struct redo *redo) {
@@ -668,11 +603,6 @@ void redo_store(struct shard *shard, struct redo *redo, const struct origin *ori
     shard->redos->written++;
     trace(shard, redo, TRACE_REDO_SENT);
     begin_storing(shard, redo);
-}
-
-void redo_mark_all_written(struct redo *redo) {
-    ENSURE(redo->state == STATE_DECIDED && redo->header.condition.dot.n == 0);
-    redo->unwritten = 0;
 }
 
 void redo_finish(struct shard *shard, struct redo *redo, const struct origin *origin, struct instant until,
@@ -703,60 +633,31 @@ void redo_cancel(struct shard *shard, struct redo *redo) {
     redo_free(shard, redo);
 }
 
-/* ---- for witnesses and inquiries ---- */
+/* ---- for a keeper ---- */
 
-struct view redo_entries_for_witness(const struct redo *redo, uint64_t label) {
-    const bool is_usable = redo->header.label == label && buffer_size(&redo->entries) <= RECEIPT_BYTES_MAX;
-    return is_usable ? buffer_view(&redo->entries) : (struct view){0};
+/* The sender may have failed, so the locks that are left end with the record. */
+static void drop_and_unlock(struct shard *shard, struct redo_id id) {
+    const struct kept_redo *kept = redo_log_find(shard, id);
+    const bool may_have_locks = kept != NULL && kept->piece_count == 1 && shard->load.locks > 0;
+    struct reader entries =
+        reader_of(may_have_locks ? arena_copy(&shard->scratch, redo_log_piece(kept, 0).entries) : VIEW(""));
+    redo_log_drop(shard, id);
+    for (struct redo_entry entry; redo_entry_read(&entries, &entry);) {
+        locks_release_granted(shard, entry.key, entry.locked_at);
+    }
 }
 
-/* Returns false if the entries are malformed. */
-static bool add_found_entries(struct shard *shard, struct redo *redo, struct view entries) {
-    struct reader reader = reader_of(entries);
-    struct object delta;
-    redo->is_unstored = true;
-    for (struct redo_entry entry; redo_entry_read(&reader, &entry);) {
-        if (!object_decode(entry.delta, &shard->scratch, &delta)) {
-            return false;
-        }
-        raise_safety(shard, redo, entry.key);
-        append_entry(redo, &entry);
-        redo->header.latest = hybrid_time_max(redo->header.latest, object_greatest_time(&delta));
-        redo->is_unstored &= view_equal(entry.key, first_key(redo));
-    }
-    return reader_finished(&reader) && redo->unwritten > 0;
-}
-
-void redo_finish_found(struct shard *shard, const struct operation *operation, struct view entries, uint64_t label,
-                       const struct origin *origin) {
-    struct redo *redo = redo_new(shard, label, operation->write_quorum);
-    if (!add_found_entries(shard, redo, entries) || redo_obstacle(shard, redo) != REDO_NO_OBSTACLE) {
-        redo_free(shard, redo);
-        origin_answer_outcome(shard, origin, OUTCOME_INDOUBT, "");
-        return;
-    }
-    clock_observe(&shard->clock, shard_wall(shard), redo->header.latest);
-    if (!redo->is_unstored) {
-        disown(shard, redo);
-    }
-    redo->is_owned = false;
-    redo->client_primary_quorum = operation->primary_write_quorum;
-    /* An error would lose the item of a pop (coordinator/write_scope.h). */
-    redo->client_scope = operation_is_pop(operation)     ? SCOPE_THIS_REGION
-                         : operation->awaits_all_regions ? SCOPE_ALL_REGIONS
-                                                         : SCOPE_OF_KEYSPACE;
-    redo->waiter = *origin;
-    /* The first merges can go to the bad coordinator, until this node learns that it is impaired. */
-    redo->until = instant_after_ms(shard_now(shard), (DEADLINES_MOST - 1) * (uint64_t)shard->options.deadline_ms);
-    redo->until.ns = min_u64(redo->until.ns, rerouting_end(shard, operation).ns);
-    if (redo->is_unstored) {
-        map_insert(&shard->redos->by_id, &redo->by_id, redo_id_hash(redo->header.id));
-        enter(shard, redo, STATE_MERGING);
-        advance(shard, redo);
+void redo_serve(struct shard *shard, const struct operation *operation, const struct origin *origin) {
+    const struct origin asker = *origin;
+    struct redo_piece piece;
+    struct redo_id id;
+    if (operation->redo.verb == REDO_DROP && redo_id_decode(operation->value, &id)) {
+        drop_and_unlock(shard, id);
+        origin_answer_outcome(shard, &asker, OUTCOME_DONE, "");
+    } else if (operation->redo.verb == REDO_STORE && redo_piece_decode(operation->value, &piece)) {
+        redo_log_store(shard, operation, &piece, &asker.source, &asker);
     } else {
-        shard->redos->replayed++;
-        trace(shard, redo, TRACE_REDO_SENT);
-        begin_storing(shard, redo);
+        origin_answer_outcome(shard, &asker, OUTCOME_REFUSED, "ERR internal error: the redo record is malformed");
     }
 }
 
@@ -815,8 +716,6 @@ void redos_tick(struct shard *shard) {
         struct redo *under_way = find_by_id(shard, due[i]);
         if (kept != NULL && under_way == NULL) {
             replay(shard, kept);
-        } else if (under_way != NULL && under_way->state >= STATE_DECIDED) {
-            redo_log_decide(shard, due[i]);
         }
     }
 }
@@ -835,7 +734,6 @@ void redos_init(struct shard *shard) {
     struct redos *redos = shard->redos;
     map_init(&redos->by_serial, 64);
     map_init(&redos->by_id, 64);
-    map_init(&redos->receptions, 64);
     list_init(&redos->all);
     pool_init(&redos->pool, sizeof(struct redo), 16);
     redos->next_step.ring = on_next_step;
@@ -848,13 +746,11 @@ void redos_release(struct shard *shard) {
     }
     map_release(&shard->redos->by_serial);
     map_release(&shard->redos->by_id);
-    map_release(&shard->redos->receptions);
     pool_release(&shard->redos->pool);
 }
 
 void redos_figures(const struct shard *shard, const struct figure_list *list) {
     figure_count(list, VIEW("gramme_redo_records_written"), shard->redos->written);
-    figure_count(list, VIEW("gramme_one_step_commits"), shard->redos->written_in_one_step);
     figure_count(list, VIEW("gramme_redo_records_replayed"), shard->redos->replayed);
     figure_count(list, VIEW("gramme_redo_merges"), shard->redos->merged);
     figure_level(list, VIEW("gramme_redo_records_held"), shard->redo_log->by_id.size);

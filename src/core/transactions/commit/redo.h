@@ -1,21 +1,14 @@
-/* Makes a commit of several batches atomic. Before any key is written, a redo record with the versioned deltas of all
+/* Makes a sloppy transaction atomic. Before any key is written, a redo record with the versioned deltas of all
  * keys is stored on W nodes, its keepers (replica/redo_log.h). Merging a delta is idempotent, so any keeper can finish
  * the commit if the transaction's node fails.
  *
- *         +------> WRITING --all at W--------+
- *         |           | it fails or is slow  |
- *         |           v                      v
  *     BUILDING --> STORING --W keepers--> DECIDED --redo_finish()--> MERGING --all at W--> dropped everywhere
  *                   ^  |                     |                          ^
  *        a replay --+  +-----------------> CHECKING --the condition holds, or there is none
  *                       nobody waits         |
  *                                            +--it never will--> dropped everywhere
  *
- * Each delta is merged by its key's coordinator (coordinator/merge_write.h), unless the transaction has written the key
- * while the record was DECIDED (transaction_commit.h). A replay merges all deltas.
- *
- * A small record first tries the state WRITING, in which the replicas merge it as they store it (one_step.h). If that
- * succeeds, the record is DECIDED and all its entries are written. If it fails or is slow, STORING follows.
+ * Each delta is merged by its key's coordinator (coordinator/merge_write.h).
  *
  * A large collection that replaces a key is too large for a record (transfer.h). The record of such a RENAME has only
  * the deletion of the source, on the condition that the destination was written.
@@ -45,9 +38,7 @@ struct redos {
     struct alarm next_step;
     uint64_t serials;
     size_t unfinished_bytes; /* of the records that no transaction waits for */
-    size_t unanswered_bytes; /* of the messages of commits in one step */
-    struct map receptions;   /* one_step_receiver.h */
-    uint64_t written, written_in_one_step, replayed, merged;
+    uint64_t written, replayed, merged;
 };
 
 void redos_init(struct shard *shard);
@@ -57,6 +48,8 @@ void redos_tick(struct shard *shard);
 /* The oldest garbage-collection epoch of a record that this shard is committing, or UINT64_MAX. */
 uint64_t redos_oldest_label(const struct shard *shard);
 void redos_figures(const struct shard *shard, const struct figure_list *list);
+/* Serves an OPERATION_REDO at a keeper. */
+void redo_serve(struct shard *shard, const struct operation *operation, const struct origin *origin);
 
 /* ---- for the transaction ---- */
 
@@ -71,11 +64,6 @@ enum redo_obstacle { REDO_NO_OBSTACLE, REDO_TOO_FEW_KEEPERS, REDO_EPOCH_IS_OVER,
 /* Why the record must not be stored now. */
 enum redo_obstacle redo_obstacle(const struct shard *shard, const struct redo *redo);
 
-/* Lets redo_store() write the keys too, if it can. Dropping the record then ends their locks. */
-void redo_allow_one_step(struct shard *shard, struct redo *redo);
-/* Whether redo_store() has written all keys. */
-bool redo_took_one_step(const struct redo *redo);
-
 /* The sender of the transaction, which is told to wait for another deadline while many deltas are being merged. */
 struct redo_client {
     struct origin origin;
@@ -89,20 +77,10 @@ struct redo_client {
 void redo_store(struct shard *shard, struct redo *redo, const struct origin *origin, struct instant until);
 void redo_finish(struct shard *shard, struct redo *redo, const struct origin *origin, struct instant until,
                  struct redo_client client);
-/* An atomic batch has written all entries to W nodes. */
-void redo_mark_all_written(struct redo *redo);
 
 /* Gives up the caller's pointer. A record that was sent is finished in the background, like a replay. */
 void redo_abandon(struct shard *shard, struct redo *redo);
 /* Likewise, but the caller knows that the record's condition will never hold. */
 void redo_cancel(struct shard *shard, struct redo *redo);
-
-/* ---- for witnesses and inquiries (docs/internals/failover.md) ---- */
-
-/* The result is empty if the entries are too large, or have data from before that epoch. */
-struct view redo_entries_for_witness(const struct redo *redo, uint64_t label);
-/* Replays the entries that an inquiry has found for the operation. Answers with DONE or INDOUBT. */
-void redo_finish_found(struct shard *shard, const struct operation *operation, struct view entries, uint64_t label,
-                       const struct origin *origin);
 
 #endif

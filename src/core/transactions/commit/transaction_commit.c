@@ -2,10 +2,7 @@
 
 #include "coordinator/rerouting.h"
 #include "coordinator/commit.h"
-#include "failover/witnessing.h"
-#include "handover/lock_breaks.h"
 #include "routing/router.h"
-#include "coordinator/write_leases.h"
 #include "coordinator/write_scope.h"
 #include "links/progress.h"
 #include "members/flush.h"
@@ -25,11 +22,9 @@
 
 /* Without a record, a SETTLE is valid for less time than a paused holder counts as reachable (links/lane.h). After
  * that time another node may lock the key. */
-enum { SETTLE_MS = WRITE_LEASE_MS };
+enum { SETTLE_MS = 250 };
 /* A SETTLE must fit into one message. */
 enum { SETTLE_BYTES_MAX = LIMIT_MESSAGE_BYTES - 1024 * 1024 };
-/* A batch is written in one step, so a larger one would keep other clients waiting. */
-enum { BATCH_KEYS_MAX = 1024, BATCH_BYTES_MAX = 8 * 1024 * 1024 };
 
 static struct transaction_key *key_of(const struct list_node *node) {
     return node == NULL ? NULL : CONTAINER_OF(node, struct transaction_key, link);
@@ -94,8 +89,7 @@ static void send_settle(struct shard *shard, struct transaction_key *first, stru
 /* Whether the SETTLE of that kind takes a key. A changed key that is not in the batch waits for the record. */
 static bool takes(enum batch_kind kind, const struct transaction_key *key) {
     const struct transaction_commit *commit = &key->transaction->commit;
-    return !is_changed(key) || kind == BATCH_UNLOCKS ||
-           (kind == BATCH_WRITES && (commit->is_one_slot || key == commit->batch));
+    return !is_changed(key) || kind == BATCH_UNLOCKS || (kind == BATCH_WRITES && key == commit->batch);
 }
 
 /* Sends one SETTLE for the locked keys that have the same partition and holder as `lead`. Nobody waits for the answer
@@ -119,9 +113,7 @@ static void send_batch(struct shard *shard, struct transaction_key *lead, enum b
     const bool is_written = transaction->commit.stage == STAGE_MERGING && !transaction->is_in_doubt;
     const struct operation operation = {
         .value = buffer_view(&parts),
-        .settle = {.is_decided = has_changes && is_decided(transaction),
-                   .has_spare_record = writes && transaction->commit.is_record_spare,
-                   .is_written = has_changes && is_written},
+        .settle = {.is_decided = has_changes && is_decided(transaction), .is_written = has_changes && is_written},
     };
     ENSURE(!operation.settle.is_written || transaction->awaited == 0);
     send_settle(shard, lead, operation, writes);
@@ -163,7 +155,7 @@ static void abandon_record(struct shard *shard, struct transaction_commit *commi
 
 void transaction_commit_reset(struct shard *shard, struct transaction *transaction) {
     abandon_record(shard, &transaction->commit);
-    transaction->commit = (struct transaction_commit){.label = shard->label->now, .breaks = lock_breaks_count(shard)};
+    transaction->commit = (struct transaction_commit){.label = shard->label->now};
 }
 
 void transaction_commit_release(struct shard *shard, struct transaction *transaction) {
@@ -172,9 +164,9 @@ void transaction_commit_release(struct shard *shard, struct transaction *transac
     transaction_queue_leave(shard, &transaction->operation);
 }
 
-/* A transaction on linearizable keys runs at the latest time of their leaders, whatever this node's clock says. */
-void transaction_commit_note_lock(struct transaction_key *key, const struct held_message *held,
-                                  const struct result *result) {
+/* A transaction runs at the latest time of its keys' leaders, whatever this node's clock says. */
+void transaction_commit_note_lock(const struct shard *shard, struct transaction_key *key,
+                                  const struct held_message *held, const struct result *result) {
     uint8_t obstacle = result->context.size == 1 ? result->context.data[0] : WRITE_OBSTACLE_NONE;
     key->commit = (struct key_commit){
         .obstacle = obstacle <= WRITE_OBSTACLE_BUDGET ? (enum write_obstacle)obstacle : WRITE_OBSTACLE_NONE,
@@ -183,6 +175,10 @@ void transaction_commit_note_lock(struct transaction_key *key, const struct held
         .judged_at = {result->judged_at_ms},
     };
     struct transaction *transaction = key->transaction;
+    transaction->commit.lock_regions |=
+        result->regions != 0 ? result->regions : (uint8_t)(1U << ring_home(shard->ring).value);
+    transaction->commit.is_sloppy |=
+        result->judged_at_ms == 0 || __builtin_popcount(transaction->commit.lock_regions) > 1;
     if (transaction->run == NULL && result->judged_at_ms != 0) {
         if (!transaction->commit.has_leaders_time || result->judged_at_ms > transaction->chance.wall.ms) {
             transaction->chance.wall.ms = result->judged_at_ms;
@@ -191,71 +187,29 @@ void transaction_commit_note_lock(struct transaction_key *key, const struct held
     }
 }
 
-static bool share_slot(const struct transaction_key *a, const struct transaction_key *b) {
-    return slot_of_key(blob_view(&a->name)).value == slot_of_key(blob_view(&b->name)).value;
-}
-
-struct changed_keys {
-    struct transaction_key *first;
-    uint32_t count; /* exact only if they fit one batch */
-    bool fit_one_batch;
-};
-
-/* Keys in different slots do not fit one batch even if they share a partition, which a client cannot know. Without a
- * record, a batch in doubt is torn if its only copy is lost while repair copies it key by key. */
-static struct changed_keys survey_changes(const struct transaction *transaction, size_t changed_bytes) {
-    struct changed_keys changed = {.fit_one_batch = true};
-    size_t bytes = 0;
-    LIST_FOR_EACH (struct transaction_key, key, link, &transaction->keys) {
-        if (!is_changed(key)) {
-            continue;
-        }
-        if (changed.count++ == 0) {
-            changed.first = key;
-        } else if (changed.count > BATCH_KEYS_MAX || bytes >= BATCH_BYTES_MAX || changed_bytes > SETTLE_BYTES_MAX / 2 ||
-                   !transaction_keys_share_holder(changed.first, key) || !share_slot(changed.first, key)) {
-            changed.fit_one_batch = false;
-            break;
-        }
-        bytes += key->name.size + key->commit.written_bytes;
+static size_t count_changed(const struct transaction *transaction) {
+    size_t count = 0;
+    LIST_FOR_EACH (const struct transaction_key, key, link, &transaction->keys) {
+        count += is_changed(key) ? 1 : 0;
     }
-    return changed;
+    return count;
 }
 
-/* The commit can then be finished if the lock holder fails. A staged tree does not fit into a record. */
-static bool wants_spare_record(const struct shard *shard, const struct transaction_key *first) {
-    const struct transaction_commit *commit = &first->transaction->commit;
-    return !commit->has_transferred &&
-           (commit->needs_witness || !node_id_equal(first->holder, ring_member(shard->ring, shard->self)->id));
-}
-
-void transaction_commit_plan(struct shard *shard, struct transaction *transaction, bool publishes,
-                             size_t changed_bytes) {
+void transaction_commit_plan(struct shard *shard, struct transaction *transaction) {
     struct transaction_commit *commit = &transaction->commit;
     abandon_record(shard, commit);
     commit->obstacle = WRITE_OBSTACLE_NONE;
     commit->is_too_large = false;
     commit->renewal_deadline = (struct wall_time){0};
-    commit->batch = NULL;
-    commit->needs_witness = false;
-    commit->is_record_spare = false;
-    const struct changed_keys changed = survey_changes(transaction, changed_bytes);
-    if (transaction->is_linearizable || changed.count == 0) {
+    commit->batch =
+        commit->has_transferred && transaction->destination->commit.staged_tree != 0 ? transaction->destination : NULL;
+    commit->is_sloppy |= commit->batch != NULL;
+    if (transaction_is_logged(transaction) || count_changed(transaction) == (commit->batch != NULL ? 1 : 0)) {
         return;
     }
-    /* A single key that has a record only because it publishes is faster without a batch. */
-    commit->is_one_slot = changed.fit_one_batch && !(publishes && changed.count == 1);
-    commit->needs_witness = transaction_attempted_operation(transaction) != NULL;
-    const bool needs_record = !commit->is_one_slot || publishes;
-    commit->is_record_spare = !needs_record && wants_spare_record(shard, changed.first);
-    if (needs_record || commit->is_record_spare) {
-        commit->redo = redo_new(shard, commit->label, transaction->operation.write_quorum);
-    }
-    if (commit->is_one_slot) {
-        commit->batch = changed.first;
-    } else if (commit->has_transferred && transaction->destination->commit.staged_tree != 0) {
+    commit->redo = redo_new(shard, commit->label, transaction->operation.write_quorum);
+    if (commit->batch != NULL) {
         /* No record can hold the tree, so this one applies only if the batch has installed it. */
-        commit->batch = transaction->destination;
         redo_set_condition(
             shard, commit->redo,
             (struct redo_condition){blob_view(&commit->batch->name), transfer_staged_dot(transaction->transfer)});
@@ -310,11 +264,13 @@ bool transaction_commit_prepare_key(struct shard *shard, struct transaction_key 
     clock_observe(&shard->clock, shard_wall(shard), last);
     flush_sum_carried(shard, last);
     note_obstacle(shard, key, before, &after->object);
-    if (transaction->is_linearizable) {
+    if (!transaction->is_linearizable) {
+        note_renewal(transaction, before, &after->object);
+    }
+    if (transaction_is_logged(transaction)) {
         one_round_prepare_key(shard, key, after, delta.object);
         return true;
     }
-    note_renewal(transaction, before, &after->object);
     if (transaction->commit.redo != NULL && delta.staged_tree == 0) {
         record_key(shard, key, before, after, &delta.object);
     }
@@ -357,7 +313,7 @@ static bool has_failed(const struct transaction *transaction) {
 
 /* If not, the commit is certain, or has not begun. */
 static bool depends_on_batch(const struct transaction_commit *commit) {
-    return commit->stage == STAGE_BATCH && !(commit->is_decided && commit->is_one_slot);
+    return commit->stage == STAGE_BATCH;
 }
 
 /* The record's answer comes to a key that is not being written. */
@@ -368,14 +324,15 @@ static struct origin await_record(const struct shard *shard, struct transaction 
     return origin_of(shard->transactions->of_keys, key->id);
 }
 
-static bool may_have_lost_locks(const struct shard *shard, const struct transaction *transaction) {
+/* The keys of a silent holder may have been locked elsewhere meanwhile. */
+static bool misses_holder(const struct shard *shard, const struct transaction *transaction) {
     struct member_index holder = shard->self;
     LIST_FOR_EACH (const struct transaction_key, key, link, &transaction->keys) {
         const bool is_heard =
             node_id_equal(key->holder, ring_member(shard->ring, holder)->id) ||
             (ring_find_member(shard->ring, key->holder, &holder) &&
              (member_index_equal(holder, shard->self) || peer_is_heard(shard, &shard->peers[holder.value])));
-        if (!is_heard || lock_breaks_since(shard, transaction->commit.breaks, key->partition, holder)) {
+        if (!is_heard) {
             return true;
         }
     }
@@ -393,40 +350,24 @@ static void check_before_deciding(struct shard *shard, struct transaction *trans
                commit->obstacle == WRITE_OBSTACLE_DISK ? DISK_FULL_DETAIL : MEMORY_SHORT_DETAIL);
     } else if (commit->obstacle == WRITE_OBSTACLE_BUDGET) {
         refuse(shard, transaction, OUTCOME_REFUSED, BUDGET_FULL_DETAIL);
+    } else if (commit->obstacle == WRITE_OBSTACLE_QUORUM && commit->needs_copies) {
+        refuse(shard, transaction, OUTCOME_NOREPLICAS, "");
     } else if (obstacle == REDO_BACKLOG) {
         refuse(shard, transaction, OUTCOME_REFUSED,
                "BUSY too many earlier transactions are waiting for their replicas; nothing was written. Retry shortly");
     } else if (commit->obstacle == WRITE_OBSTACLE_QUORUM || obstacle != REDO_NO_OBSTACLE ||
                flush_was_under_way(shard, transaction->flush_words) ||
-               (!transaction->is_linearizable && may_have_lost_locks(shard, transaction))) {
+               (!transaction_is_logged(transaction) && misses_holder(shard, transaction))) {
         transaction->must_restart = true;
     } else if (!transaction_has_time_to_commit(shard, transaction)) {
         refuse(shard, transaction, OUTCOME_REFUSED, LOCK_TIMEOUT_ERROR);
     }
 }
 
-/* An origin that finds the record will finish it, so this decides the commit unless all witnesses refuse. */
-static void propose(struct shard *shard, struct transaction *transaction) {
+static void store_record(struct shard *shard, struct transaction *transaction) {
     struct transaction_commit *commit = &transaction->commit;
-    const struct operation *attempted = transaction_attempted_operation(transaction);
-    if (!witnessing_is_possible(shard, &attempted->attempt, ring_partition_of_key(shard->ring, attempted->key))) {
-        transaction_take_failure(shard, transaction,
-                                 &(struct result){.outcome = OUTCOME_NOREPLICAS, .reason = REASON_NO_RECEIPT});
-        return;
-    }
-    commit->stage = STAGE_PROPOSING;
-    commit->is_decided = commit->redo != NULL && !commit->has_transferred;
-    transaction->awaited++;
-    transaction_propose(shard, transaction);
-}
-
-static void store_record(struct shard *shard, struct transaction *transaction, enum commit_stage stage) {
-    struct transaction_commit *commit = &transaction->commit;
-    const struct origin origin = await_record(shard, transaction, stage);
+    const struct origin origin = await_record(shard, transaction, STAGE_STORING);
     commit->is_decided = true;
-    if (commit->batch == NULL) {
-        redo_allow_one_step(shard, commit->redo);
-    }
     redo_store(shard, commit->redo, &origin, lock_leases_commit_deadline(transaction));
 }
 
@@ -438,36 +379,16 @@ static void write_batch(struct shard *shard, struct transaction *transaction) {
         return;
     }
     send_batch(shard, transaction->commit.batch, BATCH_WRITES);
-    if (transaction->transfer == NULL) {
-        unlock_unchanged(shard, transaction);
-    }
 }
 
 static void merge_record(struct shard *shard, struct transaction *transaction) {
     struct redo *redo = transaction->commit.redo;
     const struct origin origin = await_record(shard, transaction, STAGE_MERGING);
     unlock_unchanged(shard, transaction);
-    if (redo_took_one_step(redo)) {
-        LIST_FOR_EACH (struct transaction_key, key, link, &transaction->keys) {
-            key->state = KEY_FREE; /* dropping the record ends the locks that are left */
-        }
-    }
     transaction->commit.redo = NULL;
     redo_finish(
         shard, redo, &origin, lock_leases_commit_deadline(transaction),
         (struct redo_client){transaction->origin, transaction->operation.deadline_ms, extra_commit_ms(transaction)});
-}
-
-/* The batch has not confirmed a commit that may have happened. */
-static void store_spare_record(struct shard *shard, struct transaction *transaction) {
-    struct transaction_commit *commit = &transaction->commit;
-    commit->is_record_spare = false;
-    if (commit->obstacle != WRITE_OBSTACLE_NONE || redo_obstacle(shard, commit->redo) != REDO_NO_OBSTACLE ||
-        flush_was_under_way(shard, transaction->flush_words)) {
-        transaction->is_in_doubt = true;
-        return;
-    }
-    store_record(shard, transaction, STAGE_STORING_SPARE);
 }
 
 static enum commit_state abort_commit(struct shard *shard, struct transaction *transaction) {
@@ -485,16 +406,12 @@ static enum commit_state advance_eventual(struct shard *shard, struct transactio
     if (has_failed(transaction)) {
         return transaction->is_in_doubt ? COMMIT_IN_DOUBT : abort_commit(shard, transaction);
     }
-    if (commit->needs_witness && commit->stage < STAGE_PROPOSING) {
-        propose(shard, transaction);
-    } else if (commit->redo != NULL && !commit->is_record_spare && commit->stage < STAGE_STORING) {
-        store_record(shard, transaction, STAGE_STORING);
+    if (commit->redo != NULL && commit->stage < STAGE_STORING) {
+        store_record(shard, transaction);
     } else if (transaction->published.size > 0) {
         send_messages(shard, transaction);
     } else if (commit->batch != NULL && commit->stage < STAGE_BATCH) {
         write_batch(shard, transaction);
-    } else if (commit->redo != NULL && commit->is_record_spare) {
-        store_spare_record(shard, transaction);
     } else if (commit->redo != NULL) {
         merge_record(shard, transaction);
     } else {
@@ -521,22 +438,26 @@ void transaction_commit_begin(struct shard *shard, struct transaction *transacti
     ENSURE(!transaction_is_snapshot(transaction));
     transaction->phase = PHASE_COMMITTING;
     shard->transactions->commits++;
-    if (transaction->is_linearizable || (commit->redo != NULL && (commit->needs_witness || !commit->is_record_spare))) {
+    const bool has_remote_lock = commit->lock_regions != 1U << ring_home(shard->ring).value;
+    if ((commit->is_sloppy || (!transaction->is_linearizable && has_remote_lock)) &&
+        transaction_attempted_operation(transaction) != NULL) {
+        /* No log of this region would have the receipt, so the client's node runs the transaction itself. */
+        transaction_take_failure(shard, transaction,
+                                 &(struct result){.outcome = OUTCOME_NOREPLICAS, .reason = REASON_NO_RECEIPT});
+    } else if (transaction_is_logged(transaction) || commit->redo != NULL) {
         check_before_deciding(shard, transaction);
-    } else if (commit->is_record_spare && may_have_lost_locks(shard, transaction)) {
-        transaction->must_restart = true;
     }
-    if (transaction->is_linearizable) {
-        return;
+    if (shipping_is_on(shard) && !transaction->is_linearizable) {
+        check_write_scope(shard, transaction);
     }
     if (expiry_is_due(commit->renewal_deadline, shard_wall(shard))) {
         transaction->must_restart = true; /* the next run finds the key expired */
     }
+    if (transaction_is_logged(transaction)) {
+        return;
+    }
     if (commit->batch != NULL && !batch_fits_message(commit->batch)) {
         refuse_large_slot(shard, transaction);
-    }
-    if (shipping_is_on(shard)) {
-        check_write_scope(shard, transaction);
     }
     if (commit->redo != NULL && transaction->transfer == NULL) {
         lock_leases_watch_commit(shard, transaction);
@@ -545,22 +466,22 @@ void transaction_commit_begin(struct shard *shard, struct transaction *transacti
 }
 
 /* Messages are published only once the commit is certain. */
-static enum commit_state advance_linearizable(struct shard *shard, struct transaction *transaction) {
-    const enum commit_state state = one_round_advance(shard, transaction);
+static enum commit_state advance_logged(struct shard *shard, struct transaction *transaction) {
+    enum commit_state state = one_round_advance(shard, transaction);
     if (state == COMMIT_DONE && transaction->published.size > 0) {
         send_messages(shard, transaction);
         return COMMIT_UNDER_WAY;
     }
-    if (state == COMMIT_DONE) {
-        one_round_finish(shard, transaction);
-    }
-    return state;
+    state = state == COMMIT_DONE ? one_round_finish(shard, transaction) : state;
+    return state == COMMIT_DONE && expiry_is_due(transaction->commit.renewal_deadline, shard_wall(shard))
+               ? COMMIT_IN_DOUBT
+               : state;
 }
 
 enum commit_state transaction_commit_advance(struct shard *shard, struct transaction *transaction) {
     transaction->is_asking = true;
     enum commit_state state =
-        transaction->is_linearizable ? advance_linearizable(shard, transaction) : advance_eventual(shard, transaction);
+        transaction_is_logged(transaction) ? advance_logged(shard, transaction) : advance_eventual(shard, transaction);
     transaction->is_asking = false;
     return state;
 }
@@ -576,15 +497,7 @@ static void take_batch_answer(struct shard *shard, struct transaction *transacti
             key->state = keeps_locks ? KEY_HELD : KEY_FREE;
         }
     }
-    if (commit->is_record_spare && result->outcome == OUTCOME_DONE) {
-        abandon_record(shard, commit);
-    } else if (commit->is_record_spare && result->outcome == OUTCOME_INDOUBT) {
-        commit->is_decided = true;
-    } else if (!depends_on_batch(commit)) {
-        if (result->outcome == OUTCOME_DONE) {
-            redo_mark_all_written(commit->redo);
-        }
-    } else if (result->outcome == OUTCOME_INDOUBT) {
+    if (result->outcome == OUTCOME_INDOUBT) {
         transaction->is_in_doubt = true;
     } else if (result->outcome == OUTCOME_REFUSED) {
         transaction_take_failure(shard, transaction, result);
@@ -595,14 +508,10 @@ static void take_batch_answer(struct shard *shard, struct transaction *transacti
 
 void transaction_commit_answered(struct shard *shard, struct transaction_key *first, const struct result *result) {
     struct transaction *transaction = first->transaction;
-    if (transaction->is_linearizable) {
+    if (transaction_is_logged(transaction)) {
         one_round_answered(shard, transaction, result);
     } else if (transaction->commit.stage == STAGE_BATCH) {
         take_batch_answer(shard, transaction, result);
-    } else if (transaction->commit.stage == STAGE_PROPOSING && result->outcome == OUTCOME_NOREPLICAS) {
-        transaction->commit.stage = STAGE_PREPARING;
-        transaction->commit.is_decided = false;
-        transaction_take_failure(shard, transaction, result);
     } else {
         transaction->is_in_doubt = result->outcome != OUTCOME_DONE;
     }

@@ -1,12 +1,12 @@
 /* Commits a transaction that has run, and unlocks its keys. The run ends with one versioned delta for each changed key.
- * Every commit passes through the same stages, and skips those that it does not need:
+ * Most transactions commit through the logs (one_round.h). A sloppy one, one with locks in several regions, and a
+ * transfer pass through these stages instead, and skip those that they do not need:
  *
  *     PREPARING --> STORING --> BATCH --> MERGING
  *
- * - STORING makes a redo record durable on W nodes (redo.h). A commit needs one unless a single batch does all its
- *   work. The replicas of a small record without a batch merge it as they store it (one_step.h).
- * - BATCH sends one message to one lock holder, which writes all of it or nothing (atomic_batch.h). It has the deltas
- *   of a commit in one slot, or else the delta that names a transfer's staged tree.
+ * - STORING makes a redo record durable on W nodes (redo.h). A commit needs one unless a batch does all its work.
+ * - BATCH sends one message to one lock holder, which writes all of it or nothing (atomic_batch.h). It has the delta
+ *   that names a transfer's staged tree.
  * - MERGING writes the record's deltas that are not written yet, and drops the record.
  *
  * Invariants:
@@ -17,8 +17,6 @@
  *
  * A transaction's messages are published while it still has its locks, so that they are in the order of the commits.
  * That must be after it is decided, so one that writes and publishes always has a record.
- *
- * Linearizable keys are committed by one_round.h instead, even if nothing is written.
  *
  * The transaction calls, in this order:
  *
@@ -36,11 +34,9 @@
 #include "wire/group_message.h"
 
 void transaction_commit_reset(struct shard *shard, struct transaction *transaction);
-void transaction_commit_note_lock(struct transaction_key *key, const struct held_message *held,
-                                  const struct result *result);
-/* `changed_bytes` is the size of the values and tree nodes that the run has changed. */
-void transaction_commit_plan(struct shard *shard, struct transaction *transaction, bool publishes,
-                             size_t changed_bytes);
+void transaction_commit_note_lock(const struct shard *shard, struct transaction_key *key,
+                                  const struct held_message *held, const struct result *result);
+void transaction_commit_plan(struct shard *shard, struct transaction *transaction);
 /* `before` is the object as it was read. Returns false if a tree node is not in memory, which is noted in the draft's
  * `trees` as for a command. The call can then be repeated. The run may be suspended while it loads nodes, so the
  * arena must outlast the step. */

@@ -153,8 +153,6 @@ struct apply_env execution_env(struct execution *execution, const struct executi
         .arena = workspace_arena(&execution->workspace),
         .blobs = &shard->blobs,
         .rng = rng,
-        .leased = key->reserved,
-        .leased_count = key->reserved_count,
         .reply_bytes_max = shard->load.budget.reply_bytes,
         .read_bytes_max = shard->load.budget.command_bytes,
         .trees = key->copy.trees,

@@ -21,8 +21,6 @@ enum blocked_clients { BLOCKED_NOBODY, BLOCKED_WAITING, BLOCKED_SERVED };
 struct execution_key {
     struct view key; /* its stored name */
     struct draft copy;
-    const struct view *reserved; /* elements that are on their way elsewhere (item_leases.h) */
-    size_t reserved_count;
     uint64_t absent_since; /* at the lock holder (replica/absences.h) */
     size_t *written_bytes; /* counts the operations that change the copy; may be NULL */
     bool has_no_op;        /* coordinator/no_ops.h */

@@ -4,7 +4,6 @@
 #include "coordinator/large_writes.h"
 #include "coordinator/lifecycle.h"
 #include "coordinator/participants.h"
-#include "queues/item_leases.h"
 #include "queues/waits.h"
 #include "replica/absences.h"
 #include "transactions/execution/runners.h"
@@ -130,7 +129,6 @@ bool single_key_apply(struct shard *shard, struct request *request, const struct
     struct execution_key *key = &host.key;
     key->absent_since = absences_since(shard, key->key);
     key->blocked = waits_has_any(shard, key->key) ? BLOCKED_WAITING : BLOCKED_NOBODY;
-    key->reserved_count = item_leases_of(shard, key->key, &key->reserved);
     enum execution_end end = run(shard, request, &message, &host);
     bool is_follower = request->state == REQUEST_QUEUED;
     if (end == EXECUTION_INTERRUPTED && !is_follower && draft->trees->failed == NULL) {

@@ -1,6 +1,6 @@
 #include "transactions/execution/snapshots.h"
 
-#include "coordinator/commit_waits.h"
+#include "coordinator/key_lock.h"
 #include "coordinator/large_writes.h"
 #include "coordinator/locks.h"
 #include "coordinator/region_choice.h"
@@ -25,9 +25,9 @@ static bool can_validate(const struct shard *shard, struct view key) {
 /* WATCH and CLIENT TRACKING compare versions with those at the lock holder. */
 bool snapshot_is_worth_trying(struct shard *shard, const struct operation *operation,
                               const struct script_message *message) {
-    return operation->transaction.failed_snapshots < SNAPSHOT_TRIES_MAX && commit_waits_are_on(shard) &&
-           message->watched_count == 0 && operation->client == 0 && can_validate(shard, operation->key) &&
-           execution_expects_only_reads(shard, message);
+    return operation->transaction.failed_snapshots < SNAPSHOT_TRIES_MAX &&
+           shard->options.ordering != ORDERING_PER_KEY && message->watched_count == 0 && operation->client == 0 &&
+           can_validate(shard, operation->key) && execution_expects_only_reads(shard, message);
 }
 
 /* A replica that is new or has restarted does not know when its keys last changed. */
@@ -49,7 +49,7 @@ void snapshot_fail(struct transaction *transaction, enum snapshot_state state) {
 }
 
 /* The `holder` is asked for tree nodes. If another replica has served the read, they do not fit, and the snapshot is
- * outdated. With `ordering strict`, a read must also wait for the blocked clients at the coordinator. */
+ * outdated. */
 void snapshot_read_key(struct shard *shard, struct transaction_key *key) {
     struct transaction *transaction = key->transaction;
     if (!can_validate(shard, blob_view(&key->name))) {
@@ -58,16 +58,13 @@ void snapshot_read_key(struct shard *shard, struct transaction_key *key) {
     if (transaction->snapshot.state != SNAPSHOT_VALID) {
         return;
     }
-    const bool reads_here =
-        shard->options.ordering != ORDERING_STRICT && ring_is_owner(shard->ring, key->partition, shard->self);
     const struct operation read = {.kind = OPERATION_READ,
-                                   .flags = reads_here ? 0 : OPERATION_AT_FIRST,
+                                   .flags = OPERATION_AT_FIRST,
                                    .key = blob_view(&key->name),
                                    .deadline_ms = 2 * commit_wait_ms(shard) + 1};
     struct origin origin = origin_of(shard->transactions->of_keys, key->id);
     origin.may_postpone = true;
-    key->holder =
-        ring_member(shard->ring, reads_here ? shard->self : ring_preference(shard->ring, key->partition)[0])->id;
+    key->holder = ring_member(shard->ring, ring_preference(shard->ring, key->partition)[0])->id;
     key->state = KEY_ASKED;
     transaction->awaited++;
     transaction->snapshot.asked = shard_now(shard);

@@ -4,7 +4,7 @@
  *     VALID --a key is held, or it or its tree has changed--> OUTDATED: submitted again, the second time with locks
  *       +--it writes or publishes, or a read proves nothing--> NEEDS_LOCKS: it is submitted again, with locks
  *
- * A writer holds all its locks before it stores any key. A read waits for its key's lock (coordinator/commit_waits.h),
+ * A writer holds all its locks before it stores any key. A read waits for its key's lock (coordinator/key_lock.h),
  * so a snapshot that has one of the writer's keys also gets the others, or finds them changed. That wait is limited.
  * A read proves nothing if it says that its key is held, or if it may have stopped waiting for the key's coordinator.
  *

@@ -145,8 +145,6 @@ static struct used_key *use_key(struct transaction_run *run, struct transaction_
                          .stamp = held.stamp,
                          .rule = keyspace_of_key(shard->options.keyspaces, name)->conflict,
                          .trees = &used->trees},
-                .reserved = held.reserved,
-                .reserved_count = held.reserved_count,
                 .absent_since = locked->absent_since,
                 .blocked = locked->has_blocked ? BLOCKED_WAITING : BLOCKED_NOBODY,
                 .written_bytes = &locked->commit.written_bytes},
@@ -163,7 +161,7 @@ static struct used_key *use_key(struct transaction_run *run, struct transaction_
     choose_tree(run, used);
     execution_add_key(execution, &used->key);
     if (!is_rehearsal(run) && (was_flushed(shard, name, &object) ||
-                               (run->transaction->is_linearizable && !one_round_use_key(shard, locked, &object)))) {
+                               (locked->commit.judged_at.ms != 0 && !one_round_use_key(shard, locked, &object)))) {
         run->state = RUN_IS_OUTDATED;
     }
     return used;
@@ -266,8 +264,7 @@ static bool prepare_commit(struct transaction_run *run) {
     if (execution->run.transfer.kind != OPERATION_NONE && !write_transferred(run)) {
         return false;
     }
-    transaction_commit_plan(run->shard, run->transaction, buffer_size(&execution->published) > 0,
-                            execution->run.changed_bytes);
+    transaction_commit_plan(run->shard, run->transaction);
     for (struct execution_key *key = run->runner->execution.run.first_key; key != NULL; key = key->next) {
         if (*key->written_bytes > 0 && !prepare_key(run, used_key_of(key))) {
             return false;
