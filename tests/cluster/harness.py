@@ -422,7 +422,8 @@ class Node:
     def is_ready(self, in_sync=False):
         try:
             info = self.info("cluster")
-            return info.get("gramme_ready") == "1" and (not in_sync or info["gramme_uninformed_partitions"] == "0")
+            return info.get("gramme_ready") == "1" and (not in_sync or (
+                info["gramme_uninformed_partitions"] == self.info("health")["gramme_health_catching_up"] == "0"))
         except (OSError, ReplyError, ValueError):
             return False
 

@@ -155,6 +155,7 @@ uint32_t dev_nodes_running(const struct dev_nodes *nodes) {
 
 /* --- Readiness --------------------------------------------------------------------------------------------------- */
 
+/* A replica that is still catching up cannot vote, so the loss of another node would leave no majority. */
 static bool node_is_ready(const struct dev_node *node) {
     static const struct view info[] = {{(const uint8_t *)"INFO", 4}};
     const struct resp_reply *reply;
@@ -163,7 +164,8 @@ static bool node_is_ready(const struct dev_node *node) {
     bool is_open = (node->unix_socket[0] != '\0' && client_connect(&client, node->unix_socket, 0, PROBE_TIMEOUT_MS)) ||
                    client_connect(&client, "127.0.0.1", node->client_port, PROBE_TIMEOUT_MS);
     bool ready = is_open && client_ask(&client, info, 1, PROBE_TIMEOUT_MS, &reply) && reply->kind == RESP_REPLY_BULK &&
-                 text_contains(reply->text, "\ngramme_ready:1\r");
+                 text_contains(reply->text, "\ngramme_ready:1\r") &&
+                 text_contains(reply->text, "\ngramme_health_catching_up:0\r");
     client_release(&client);
     return ready;
 }

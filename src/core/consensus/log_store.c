@@ -331,6 +331,10 @@ void log_store_adopt(struct shard *shard) {
             set_state(acceptors, acceptor, ACCEPTOR_WANTED);
         }
     }
+    /* The next start would otherwise merge the retired entries of the last second again. */
+    if (shard->is_leaving && !shard->log_store->is_stalled) {
+        checkpoint(shard);
+    }
 }
 
 void log_store_tick(struct shard *shard) {

@@ -82,9 +82,10 @@ static void update_replacement(struct shard *shard) {
     }
 }
 
+/* Even the first store of a new cluster cannot vote until it has met the other replicas. */
 static bool may_lack_data(const struct shard *shard) {
-    bool is_refilling = shard->options.is_refilling && shard->recovery->origin != ORIGIN_FIRST;
-    return is_refilling || informed_started_with_damage(shard) || !unsynced_keys_is_empty(&shard->informed->unsynced);
+    return shard->options.is_refilling || informed_started_with_damage(shard) ||
+           !unsynced_keys_is_empty(&shard->informed->unsynced);
 }
 
 void readiness_update(struct shard *shard) {

@@ -6,10 +6,9 @@
  *      REFILLING --has met every other owner--> AWAITING_HINTS --no member holds hints--> READY
  *      AWAITING_REGIONS --none of its incomplete replicas is withheld (region_recovery.h)--> one of the above
  *
- * A shard whose data is intact starts as READY, and so does a new store once it is known to be the node's first one
- * (repair/recovery.h). A shard goes to REFILLING, from any state, when it learns that its store is a replacement. It
- * starts as COMPARING if it may lack some data for another reason: damage, older data, a crash with keyspaces that are
- * not `sync`, or an empty store of which nothing is known yet.
+ * A shard whose data is intact starts as READY. It starts as COMPARING if it may lack some data: after damage,
+ * with older data, after a crash with keyspaces that are not `sync`, or with an empty store. It goes to REFILLING, from
+ * any state, when it learns that its store is a replacement (repair/recovery.h).
  *
  * Safety: a replacement is not READY before it has all that every other owner had, however long that takes. An owner
  * that is down may have the only remaining copy of a write.

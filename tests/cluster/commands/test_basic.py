@@ -274,6 +274,8 @@ def test_gramme_dev_runs_a_cluster():
                 said.append(line)
             else:
                 raise AssertionError(f"gramme dev ended before it was ready: {''.join(said)}")
+            for node in cluster.nodes:
+                assert node.info("all")["gramme_uninformed_partitions"] == "0", "a ready cluster survives a failure"
             assert run("redis-cli", "-c", "-p", str(port), "SET", "a", "b").stdout == "OK\n"
             assert run("redis-cli", "-c", "-p", str(port + 2), "GET", "a").stdout == "b\n"
             dev.send_signal(signal.SIGINT)
