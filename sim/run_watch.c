@@ -271,7 +271,7 @@ static void watch(void *watcher, struct sim_shard *shard, const struct trace_rec
         return;
     }
     struct workload *workload = &run->workload;
-    if (!detection_holds(&run->nemesis, &run->history, node, record, workload->violation,
+    if (!detection_holds(&run->cluster, &run->history, node, record, workload->violation,
                          sizeof(workload->violation))) {
         run->world.failed = true;
     }

@@ -198,6 +198,7 @@ static void look(struct world *world, struct world_event *event) {
     if (members_are_at_rest(convergence->cluster)) {
         close_windows(convergence);
     }
+    silences_record(convergence->cluster, convergence->history);
     world_schedule(world, event, LOOK_MS * NS_PER_MS);
 }
 

@@ -5,6 +5,7 @@
 
 #include "sim/checkers/element_log.h"
 #include "sim/checkers/excuses.h"
+#include "sim/world/network.h"
 #include "version/object.h"
 
 enum operation_name {
@@ -205,7 +206,8 @@ struct history {
     uint32_t *key_table; /* open addressing by the hash of a name: a key's index plus one; 0: free */
     uint32_t key_table_size;
     uint32_t flushes_pending;
-    struct instant last_fault; /* sim/faults/recent_faults.h */
+    struct instant last_fault;                                   /* sim/faults/recent_faults.h */
+    struct instant last_silence[SIM_NODES_MOST][SIM_NODES_MOST]; /* likewise, by listener and speaker */
     uint64_t outcomes[OP_NAMES][4];
     uint64_t granted[EXCUSE_KINDS];
 };

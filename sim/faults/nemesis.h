@@ -74,9 +74,8 @@ struct nemesis {
     struct rng rng;
     bool enabled[FAULT_CLASSES];
     uint64_t fired[FAULT_CLASSES];
-    struct node *victim;  /* of whatever loses data; NULL: nothing lost so far */
-    struct node *mover;   /* NULL: nobody moved so far; with several, none might know where any other is */
-    bool has_link_faults; /* between regions */
+    struct node *victim; /* of whatever loses data; NULL: nothing lost so far */
+    struct node *mover;  /* NULL: nobody moved so far; with several, none might know where any other is */
     bool has_wiped;
     struct memory_leaf *copy;        /* of the victim's disk; NULL: none yet */
     struct hybrid_time copied_bound; /* of its clocks, then */

@@ -55,6 +55,27 @@ bool faults_are_recent(const struct cluster *cluster, struct history *history) {
     return now.ns <= instant_after_ms(history->last_fault, FAULT_RECOVERY_MS).ns;
 }
 
+void silences_record(const struct cluster *cluster, struct history *history) {
+    const struct network *network = &cluster->network;
+    const struct node *end = cluster->nodes + cluster->node_count;
+    const bool is_lossy = network->faults.loss_per_million != 0 || network->faults.break_per_million != 0;
+    for (const struct node *listener = cluster->nodes; listener < end; listener++) {
+        for (const struct node *speaker = cluster->nodes; speaker < end; speaker++) {
+            if (is_lossy || speaker->is_paused || path_is_faulty(network, speaker, listener) ||
+                path_is_faulty(network, listener, speaker)) {
+                history->last_silence[listener->index][speaker->index] = cluster->world->now;
+            }
+        }
+    }
+}
+
+bool silence_is_recent(const struct cluster *cluster, struct history *history, const struct node *listener,
+                       const struct node *speaker) {
+    silences_record(cluster, history);
+    const struct instant last = history->last_silence[listener->index][speaker->index];
+    return last.ns != 0 && cluster->world->now.ns <= instant_after_ms(last, FAULT_RECOVERY_MS).ns;
+}
+
 /* A corrected clock lags by the delay of the messages that it was taken from. Only a small lag counts here. */
 static uint64_t slowest_after_delays(const struct cluster *cluster, uint64_t of_machines_ms) {
     uint64_t slowest_ms = of_machines_ms;

@@ -17,6 +17,12 @@ enum { FAULT_RECOVERY_MS = 7000 };
  * must call this regularly, as sim/checkers/convergence.c does. */
 bool faults_are_recent(const struct cluster *cluster, struct history *history);
 
+/* Records which nodes may be unable to hear which others now. A run must call this regularly too. */
+void silences_record(const struct cluster *cluster, struct history *history);
+/* True while the speaker is paused or the network between the two nodes is faulty, and for FAULT_RECOVERY_MS after. */
+bool silence_is_recent(const struct cluster *cluster, struct history *history, const struct node *listener,
+                       const struct node *speaker);
+
 /* Returns the range of the machines' clocks. When most clocks jump at once, a node keeps their former time until it
  * hears from its peers (links/clocks.h). So in a run with such jumps, the range includes the corrected clocks. */
 struct clock_range corrected_clocks(const struct cluster *cluster);

@@ -1,10 +1,10 @@
-/* Checks that a linearizable keyspace is strictly serializable under faults (--linearizable). It has no excuses.
+/* Checks that a keyspace is strictly serializable under faults (--linearizable).
  *
  * In each round, a few clients send random calls on eight new keys, one call at a time, and change nodes now and then.
  * The round's history must have a serial order (sim/serial/search.h). After healing, one client reads the keys of the
  * last rounds and empties their lists, and the longer histories must have an order too.
  *
- * With --leaders, most runs check an eventual keyspace. A round then has an excuse if it had a sloppy request.
+ * Most runs check an eventual keyspace. A round then has an excuse if it had a sloppy request.
  *
  * In some runs an operator switches the keyspace off and on in the middle of the rounds (switcher.h). */
 #include "base/heap.h"

@@ -38,7 +38,6 @@ static void limit_local_faults(struct region_run *run) {
     for (int fault = 0; fault < FAULT_CLASSES; fault++) {
         run->nemesis->enabled[fault] = run->nemesis->enabled[fault] && (disabled >> fault & 1) == 0;
     }
-    run->nemesis->has_link_faults = (run->plan.faults & (REGION_FAULT_BIT(LINK) | REGION_FAULT_BIT(NARROW))) != 0;
 }
 
 struct region_run *region_run_new(const struct region_plan *plan, struct nemesis *nemesis, struct workload *workload,

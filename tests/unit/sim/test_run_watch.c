@@ -38,13 +38,16 @@ static void a_sloppy_request_or_a_skipped_read_excuses_nothing_without_a_fault(v
     assert_int_equal(run->history.keys[0].windows.open, EXCUSE_BIT(SLOPPY_QUORUM) | EXCUSE_BIT(UNREAD));
 }
 
-static void a_live_node_may_be_marked_dead_only_with_network_faults(void **state) {
+static void a_live_node_may_be_marked_dead_only_after_a_fault_of_its_link(void **state) {
     struct run *run = *state;
-    run->nemesis.enabled[FAULT_PARTITION] = true;
+    network_cut(&run->cluster.network, 0, 1, true);
     report(run, TRACE_DIED);
     assert_false(run->world.failed);
     assert_int_equal(run->history.granted[EXCUSE_SILENT_NODE], 1);
-    run->nemesis.enabled[FAULT_PARTITION] = false;
+    network_cut(&run->cluster.network, 0, 1, false);
+    idle_run_pass_ms(run, FAULT_RECOVERY_MS + 1);
+    network_cut(&run->cluster.network, 0, 2, true);
+    node_pause(&run->cluster.nodes[2], true);
     report(run, TRACE_DIED);
     assert_true(run->world.failed);
 }
@@ -109,7 +112,7 @@ static void a_key_that_converges_during_a_read_remembers_its_region(void **state
 int main(void) {
     const struct CMUnitTest tests[] = {
         WITH_CLUSTER(a_sloppy_request_or_a_skipped_read_excuses_nothing_without_a_fault),
-        WITH_CLUSTER(a_live_node_may_be_marked_dead_only_with_network_faults),
+        WITH_CLUSTER(a_live_node_may_be_marked_dead_only_after_a_fault_of_its_link),
         WITH_CLUSTER(a_last_read_may_repair_only_after_an_expiry_or_a_purge),
         WITH_CLUSTER(only_the_paused_node_may_leave_a_client_without_a_reply),
         WITH_CLUSTER(a_client_that_stops_after_watch_leaves_no_pending_write),
