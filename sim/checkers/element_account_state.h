@@ -51,7 +51,7 @@ struct version_record {
     struct removal_record *removals;
     uint32_t holders;
     uint64_t mark; /* the latest record that had it */
-    bool has_twin; /* a SET with a second round, or a list item that moved back */
+    bool has_twin; /* a SET that was repeated, or a list item that moved back */
     bool has_expired;
     bool is_purged;
     bool is_given_up; /* no replica had it at a stable point */

@@ -120,48 +120,6 @@ static enum certainty counts(const struct element_account *elements, const struc
     return certainty;
 }
 
-static bool share_a_cause(const struct causes *one, const struct causes *other) {
-    for (uint32_t i = 0; i < one->count && i < CAUSES_MAX; i++) {
-        for (uint32_t j = 0; j < other->count && j < CAUSES_MAX; j++) {
-            if (one->operations[i] == other->operations[j]) {
-                return true;
-            }
-        }
-    }
-    return false;
-}
-
-/* The second round of a SET or DEL that removed the increment, which its first round had missed; or NULL. */
-static const struct reset_record *find_unread_removal(const struct element_key *key,
-                                                      const struct increment *increment) {
-    for (uint32_t i = 0; i < key->reset_count; i++) {
-        const struct reset_record *second = &key->resets[i];
-        for (const struct reset_record *first = key->resets; first < second; first++) {
-            if (first->field == ANY_ELEMENT && second->field == ANY_ELEMENT &&
-                first->write->node == second->write->node && share_a_cause(&first->causes, &second->causes) &&
-                has_seen(first, increment) != SURELY && has_seen(second, increment) == SURELY) {
-                return second;
-            }
-        }
-    }
-    return NULL;
-}
-
-/* A second round knows the dots of the totals that it removes, but not their amounts, so it leaves no resets. A
- * concurrent increment of the same writer then carries the total forward (docs/limitations.md). */
-static bool may_be_carried(const struct element_key *key, const enum certainty *certainties, uint32_t index) {
-    const struct increment *increment = &key->increments[index];
-    const struct reset_record *removal = find_unread_removal(key, increment);
-    for (uint32_t i = index + 1; removal != NULL && i < key->increment_count; i++) {
-        const struct increment *later = &key->increments[i];
-        if (certainties[i] != NEVER && later->field == increment->field && later->dot.actor == increment->dot.actor &&
-            !dot_set_covers(later->seen, removal->write->part_dots)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Whether some of the increments that perhaps count add up to `rest`. */
 static bool may_add_up_to(const struct element_key *key, const enum certainty *certainties, uint64_t rest) {
     uint64_t total = 0;
@@ -196,14 +154,7 @@ void increments_check_sum(const struct element_account *elements, const struct e
         least += certainties[i] == SURELY ? key->increments[i].id : 0;
         most += certainties[i] != NEVER ? key->increments[i].id : 0;
     }
-    if (sum >= least && may_add_up_to(key, certainties, sum - least)) {
-        return;
-    }
-    for (uint32_t i = 0; i < key->increment_count; i++) {
-        certainties[i] = certainties[i] == NEVER && may_be_carried(key, certainties, i) ? PERHAPS : certainties[i];
-    }
-    const bool is_carried = sum >= least && may_add_up_to(key, certainties, sum - least);
-    if (!excuse_grant(elements->account->history, is_carried ? EXCUSE_UNREAD : EXCUSE_NONE, NULL)) {
+    if (sum < least || !may_add_up_to(key, certainties, sum - least)) {
         char what[200];
         snprintf(what, sizeof(what),
                  "field \"%s\" has %llu added, which is no sum of the increments that count: they come to %llu to %llu",

@@ -165,9 +165,10 @@ static const struct {
     [FINDING_REGION_NO_QUORUM] = {"region-no-quorum", SEVERITY_CRITICAL,
                                   "reaches too few members of its own region, so its requests go to another region, or "
                                   "fail where a keyspace forbids that: bring back the unreachable members"},
-    [FINDING_NO_MAJORITY] = {"no-majority", SEVERITY_CRITICAL,
-                             "reaches no majority of in-sync replicas for $ partitions, so their linearizable keys and "
-                             "tables fail: bring back the unreachable members"},
+    [FINDING_NO_MAJORITY] =
+        {"no-majority", SEVERITY_CRITICAL,
+         "reaches no majority of in-sync replicas for $ partitions, so their tables, linearizable keys, "
+         "locks, counters and pops fail: bring back the unreachable members, or declare them dead"},
     [FINDING_MAJORITY_LOST] = {"majority-lost", SEVERITY_CRITICAL,
                                "may have lost acknowledged writes, because a majority "
                                "of their replicas lost data or were declared dead: ids and locks can be granted again, "

@@ -76,9 +76,12 @@ static void print_last_lags(const struct cluster_state *state) {
 
 static void print_lost_majority(const struct cluster_state *state) {
     FOR_EACH(finding, cluster_list(state, "findings")) {
-        if (finding_is(finding, FINDING_NO_MAJORITY)) {
-            puts("  WARNING: linearizable keys and tables have no majority without these members. They can go back to\n"
-                 "  earlier values, so ids and locks can be granted again.");
+        if (finding_is(finding, FINDING_NO_MAJORITY) || finding_is(finding, FINDING_NO_READ_QUORUM) ||
+            finding_is(finding, FINDING_PARTITIONS_UNAVAILABLE)) {
+            puts(
+                "  WARNING: some partitions have no majority without these members. Their keys can go back to earlier\n"
+                "  values, so ids and locks can be granted again.");
+            return;
         }
     }
 }

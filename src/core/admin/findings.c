@@ -203,17 +203,18 @@ static uint32_t replicas_needed(const struct survey *survey) {
     return effective(survey, needed);
 }
 
-static void check_quorums(struct survey *survey) {
+/* Returns false if it has found too few reachable members or replicas. */
+static bool check_quorums(struct survey *survey) {
     const struct ring *ring = survey->shard->ring;
     const struct keyspace *standard = &survey->shard->options.keyspaces->keyspaces[0];
     if (standard->regions.failover == FAILOVER_TO_NEAREST && relies_on_other_region(survey, standard)) {
         emit(survey, FINDING_REGION_NO_QUORUM, address_of(survey, survey->shard->self), VIEW(""));
-        return;
+        return false;
     }
     bool can_write = check_quorum(survey, FINDING_NO_WRITE_QUORUM, standard->write_quorum);
     bool can_read = check_quorum(survey, FINDING_NO_READ_QUORUM, standard->read_quorum);
     if (!can_write || !can_read || member_set_count(&survey->reachable) == ring_present_count(ring)) {
-        return;
+        return can_write && can_read;
     }
     uint32_t needed = replicas_needed(survey);
     uint32_t unavailable = 0;
@@ -229,10 +230,12 @@ static void check_quorums(struct survey *survey) {
         append_fraction(&survey->detail, unavailable, ring_partition_count(ring));
         emit(survey, FINDING_PARTITIONS_UNAVAILABLE, address_of(survey, survey->shard->self), VIEW(""));
     }
+    return unavailable == 0;
 }
 
-static void check_majorities(struct survey *survey) {
-    const uint32_t unavailable = majorities_count_unavailable(survey->shard, &survey->reachable);
+/* Without quorums, another finding has said already that eventual keys fail. */
+static void check_majorities(struct survey *survey, bool has_quorums) {
+    const uint32_t unavailable = majorities_count_unavailable(survey->shard, &survey->reachable, has_quorums);
     if (unavailable > 0) {
         append_fraction(&survey->detail, unavailable, ring_partition_count(survey->shard->ring));
         emit(survey, FINDING_NO_MAJORITY, address_of(survey, survey->shard->self), VIEW(""));
@@ -374,8 +377,7 @@ void findings_each(const struct shard *shard, void (*visit)(void *context, const
     for (struct region region = {0}; region.value < ring_region_count(shard->ring); region.value++) {
         survey.regions[region.value] = region_members_of(shard, region);
     }
-    check_quorums(&survey);
-    check_majorities(&survey);
+    check_majorities(&survey, check_quorums(&survey));
     check_switch(&survey);
     check_regions(&survey);
     check_required_regions(&survey);

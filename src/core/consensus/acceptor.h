@@ -59,7 +59,7 @@ struct acceptor {
 };
 
 struct acceptors {
-    struct acceptor *of; /* by partition; NULL until the cluster has a linearizable keyspace */
+    struct acceptor *of; /* by partition */
     struct log_memory memory;
     struct list open;
     struct list mergeable;

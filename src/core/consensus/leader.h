@@ -1,4 +1,4 @@
-/* The leader of a partition is the only coordinator of its linearizable keys. It appends each write to its log (log.h),
+/* The leader of a partition is the only coordinator of its logged writes. It appends each write to its log (log.h),
  * and no store gets the write before a majority has stored that log.
  *
  *     appended --a majority has stored it--> committed --the leader and a majority have merged it--> retired

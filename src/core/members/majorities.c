@@ -54,16 +54,28 @@ static bool is_unavailable(const struct shard *shard, const struct ring *home, s
            (other_count > 0 && 2 * other_votes <= other_count);
 }
 
+/* With R=1, sloppy requests can do all that a leader does. A region without data has no replicas. */
+static bool needs_leaders(const struct shard *shard, struct region region) {
+    const struct keyspace_table *table = shard->options.keyspaces;
+    bool is_needed = false;
+    for (const struct keyspace *keyspace = table->keyspaces; keyspace < table->keyspaces + table->count; keyspace++) {
+        is_needed = is_needed || (!keyspace_is_linearizable(keyspace) && keyspace->read_quorum > 1);
+    }
+    return is_needed && ring_region_state(shard->ring, region) == REGION_SERVING;
+}
+
 /* With several homes, it returns the largest count. The nodes of a region speak for its regional keys, because the
  * other regions serve without those. */
-uint32_t majorities_count_unavailable(const struct shard *shard, const struct member_set *reachable) {
+uint32_t majorities_count_unavailable(const struct shard *shard, const struct member_set *reachable,
+                                      bool counts_eventual_keys) {
     if (member_set_count(reachable) >= ring_present_count(shard->ring)) {
         return 0;
     }
     uint32_t count_max = 0;
     for (struct region region = {0}; region.value < ring_region_count(shard->ring); region.value++) {
         const bool has_own_keys =
-            region.value == ring_home(shard->ring).value && data_loss_region_has_keys(shard, region);
+            region.value == ring_home(shard->ring).value &&
+            (data_loss_region_has_keys(shard, region) || (counts_eventual_keys && needs_leaders(shard, region)));
         const uint32_t count = has_own_keys || is_home(shard, shard->ring, region)
                                    ? count_partitions(shard, shard->ring, region, is_unavailable, reachable)
                                    : 0;

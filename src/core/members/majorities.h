@@ -1,4 +1,4 @@
-/* Counts the partitions whose linearizable keys lack a majority. Only the replicas in a key's home region vote. */
+/* Counts the partitions that lack a majority. Only the replicas in its home region vote on a linearizable key. */
 #ifndef GRAMME_CORE_MEMBERS_MAJORITIES_H
 #define GRAMME_CORE_MEMBERS_MAJORITIES_H
 
@@ -10,7 +10,8 @@ struct shard;
 
 /* The partitions that have no majority until an unreachable member is back. A replica that is catching up needs all the
  * others before it can vote. */
-uint32_t majorities_count_unavailable(const struct shard *shard, const struct member_set *reachable);
+uint32_t majorities_count_unavailable(const struct shard *shard, const struct member_set *reachable,
+                                      bool counts_eventual_keys);
 /* What would lose a majority if these members were declared dead too. */
 enum loss_extent majorities_lost_with(const struct shard *shard, const struct member_set *lost);
 /* What has lost a majority through the members that were declared dead since an earlier ring. */

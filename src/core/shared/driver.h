@@ -43,7 +43,7 @@ struct shard_driver {
     void (*make_room)(void *self, size_t bytes);
     /* What happened, for checkers and people (shared/trace.h). NULL: nobody listens. */
     void (*trace)(void *self, const struct trace_record *record);
-    /* Records of single keys (stamped, stored, repaired, second round) are wanted too, not only those of peers. */
+    /* Records of single keys (stamped, stored, repaired) are wanted too, not only those of peers. */
     bool trace_keys;
 };
 

@@ -173,41 +173,6 @@ static void a_part_that_covers_the_value_of_a_set_may_still_lack_its_removals(vo
     assert_non_null(strstr(run->account.violation, "and the write that removed it"));
 }
 
-/* ---- sim/checkers/increments.c ---- */
-
-static uint32_t acknowledge(struct run *run, enum operation_name name) {
-    const size_t operation = history_begin(&run->history, name, 0, 0, (struct instant){1});
-    history_end(&run->history, operation, OP_OK, (struct instant){2});
-    return (uint32_t)operation;
-}
-
-/* One writer increments a field by 1 and by 2. The second round of a DEL, but not its first, removes the 1. */
-static void a_total_that_a_second_round_removed_counts_only_in_a_concurrent_increment(void **state) {
-    struct run *run = start(state, (struct key_record){.name = "k", .collection = COLLECTION_HASH});
-    struct element_key *key = element_key_of(&run->elements, &run->history.keys[0]);
-    const struct dot_set first_increment = {&(struct dot_run){1, 1, 1}, 1};
-    const struct write_record stored = {0};
-    const struct write_record round = {.part_dots = {&(struct dot_run){2, 1, 1}, 1}};
-    (void)acknowledge(run, OP_FIELD_ADD);
-    (void)acknowledge(run, OP_FIELD_ADD);
-    const struct causes del = {{acknowledge(run, OP_DELETE)}, 1};
-    struct increment increments[] = {{.write = &stored, .id = 1, .field = FIELDS_SET, .dot = {1, 1}, .time = {1}},
-                                     {.write = &stored, .id = 2, .field = FIELDS_SET, .dot = {1, 2}, .time = {2}}};
-    struct reset_record rounds[] = {
-        {.write = &round, .field = ANY_ELEMENT, .increment_count = 1, .causes = del},
-        {.write = &round, .field = ANY_ELEMENT, .increment_count = 1, .causes = del, .part_dots = first_increment}};
-    key->increments = increments;
-    key->increment_count = 2;
-    key->resets = rounds;
-    key->reset_count = 2;
-    increments_check_sum(&run->elements, key, FIELDS_SET, 1 + 2);
-    assert_false(run->account.has_violation);
-    assert_int_equal(run->history.granted[EXCUSE_UNREAD], 1);
-    increments[1].seen = round.part_dots;
-    increments_check_sum(&run->elements, key, FIELDS_SET, 1 + 2);
-    assert_true(run->account.has_violation);
-}
-
 #define WITH_RUN(test) cmocka_unit_test_teardown(test, idle_run_free)
 
 int main(void) {
@@ -218,7 +183,6 @@ int main(void) {
         WITH_RUN(a_replayed_delta_may_bring_an_earlier_removal),
         WITH_RUN(any_other_write_needs_a_command_for_its_removals),
         WITH_RUN(a_part_that_covers_the_value_of_a_set_may_still_lack_its_removals),
-        WITH_RUN(a_total_that_a_second_round_removed_counts_only_in_a_concurrent_increment),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
