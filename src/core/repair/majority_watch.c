@@ -19,11 +19,12 @@ static struct majority_watch *watch_of(const struct shard *shard) {
 
 enum home { HOME_HERE, HOME_ELSEWHERE };
 
+/* Eventual keys are refilled from any other region that stores data, and its lag says what they can lose. */
 static bool has_leaders_at(const struct shard *shard, enum home home) {
     const struct keyspace_table *table = shard->options.keyspaces;
     for (const struct keyspace *keyspace = table->keyspaces; keyspace < table->keyspaces + table->count; keyspace++) {
-        const bool is_here = !keyspace_is_linearizable(keyspace) || leaders_are_local(shard, keyspace);
-        if (is_here == (home == HOME_HERE)) {
+        if (keyspace_is_linearizable(keyspace) ? leaders_are_local(shard, keyspace) == (home == HOME_HERE)
+                                               : home == HOME_HERE && !recovery_has_regions(shard)) {
             return true;
         }
     }

@@ -1,5 +1,5 @@
 /* Notices when a majority of a partition's replicas have lost their data, or were declared dead. Such a majority may
- * have had the only copies of a linearizable write. The replicas still get in sync and serve again, so the operator has
+ * have had the only copies of a logged write. The replicas still get in sync and serve again, so the operator has
  * to be told (members/data_loss.h).
  *
  * A replica is *refilling* from a loss until it has met all other replicas. It can be COMPLETE (recovery.h) before
