@@ -172,6 +172,14 @@ static void note_sloppy(struct run *run, struct view name) {
     }
 }
 
+/* A hint counts towards W even while there is a leader, and a read of one replica does not ask that leader. */
+static void note_hint(struct run *run, struct view name) {
+    run->hints++;
+    if (run->plan.reads_one) {
+        note_sloppy(run, name);
+    }
+}
+
 /* G15: nobody else would take it. */
 static void check_stamped(struct run *run, const struct trace_record *record) {
     if (!object_is_whole(record->object)) {
@@ -282,7 +290,7 @@ static void watch(void *watcher, struct sim_shard *shard, const struct trace_rec
         guests_watch(&run->guests, node, record);
     }
     if (record->kind == TRACE_HINTED) {
-        run->hints++;
+        note_hint(run, record->key);
     } else if (record->kind == TRACE_UNREAD) {
         note_unread(run, history_find_key(&run->history, record->key));
     } else if (record->kind == TRACE_STAMPED) {

@@ -19,7 +19,7 @@ enum excuse {
 
     /* Windows. */
     EXCUSE_IN_DOUBT,      /* a write in doubt may be on some replicas only, or still on its way */
-    EXCUSE_SLOPPY_QUORUM, /* a request has found no majority, and has gone on without a leader */
+    EXCUSE_SLOPPY_QUORUM, /* a request has gone on without a leader, or R is 1 and a hint has counted for W */
     EXCUSE_STALE_REPLICA, /* a replica that lost data may count for a quorum */
     EXCUSE_FLUSH,         /* a flush is under way */
     EXCUSE_UNREAD,        /* a write went ahead without a read quorum */

@@ -38,6 +38,16 @@ static void a_sloppy_request_or_a_skipped_read_excuses_nothing_without_a_fault(v
     assert_int_equal(run->history.keys[0].windows.open, EXCUSE_BIT(SLOPPY_QUORUM) | EXCUSE_BIT(UNREAD));
 }
 
+static void a_hint_excuses_only_reads_of_one_replica(void **state) {
+    struct run *run = *state;
+    run->plan.reads_one = true;
+    report(run, TRACE_HINTED);
+    assert_int_equal(run->history.keys[0].windows.open, 0);
+    inject_fault(run);
+    report(run, TRACE_HINTED);
+    assert_int_equal(run->history.keys[0].windows.open, EXCUSE_BIT(SLOPPY_QUORUM));
+}
+
 static void a_live_node_may_be_marked_dead_only_after_a_fault_of_its_link(void **state) {
     struct run *run = *state;
     network_cut(&run->cluster.network, 0, 1, true);
@@ -112,6 +122,7 @@ static void a_key_that_converges_during_a_read_remembers_its_region(void **state
 int main(void) {
     const struct CMUnitTest tests[] = {
         WITH_CLUSTER(a_sloppy_request_or_a_skipped_read_excuses_nothing_without_a_fault),
+        WITH_CLUSTER(a_hint_excuses_only_reads_of_one_replica),
         WITH_CLUSTER(a_live_node_may_be_marked_dead_only_after_a_fault_of_its_link),
         WITH_CLUSTER(a_last_read_may_repair_only_after_an_expiry_or_a_purge),
         WITH_CLUSTER(only_the_paused_node_may_leave_a_client_without_a_reply),
