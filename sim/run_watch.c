@@ -256,13 +256,15 @@ static void note_merged(struct run *run, const struct key_record *key) {
     }
 }
 
-static void note_prepared(struct run *run, const struct trace_record *record) {
+static void note_prepared(struct run *run, const struct node *node, const struct trace_record *record) {
     struct key_record *key = history_find_key(&run->history, record->key);
     if (key != NULL && record->kind == TRACE_PREPARED_DELTA) {
-        key->prepared.at = run->world.now;
+        key->prepared.at = key->prepared.at_region[node->region] = run->world.now;
         key->prepared.time = record->object->context.greatest;
     } else if (key != NULL && key->prepared.at.ns != 0) {
+        const struct instant in_region = key->prepared.at_region[node->region];
         key->prepared.merged_at = run->world.now;
+        key->prepared.merged_since = in_region.ns != 0 ? in_region : key->prepared.at;
         key->prepared.time.value =
             key->prepared.time.value > record->object->context.greatest.value ? key->prepared.time.value : 0;
     }
@@ -297,9 +299,9 @@ static void watch(void *watcher, struct sim_shard *shard, const struct trace_rec
         check_stamped(run, record);
     } else if (record->kind == TRACE_REDO_MERGE) {
         note_merged(run, history_find_key(&run->history, record->key));
-        note_prepared(run, record);
+        note_prepared(run, node, record);
     } else if (record->kind == TRACE_PREPARED_DELTA) {
-        note_prepared(run, record);
+        note_prepared(run, node, record);
     } else if (record->kind == TRACE_LEFT) {
         note_left(run, node, (uint32_t)record->dot.n);
     } else if (record->kind == TRACE_LET_GO) {

@@ -168,9 +168,11 @@ struct key_record {
     struct instant unread; /* a write of it went on though too few owners could be read, the last time */
     /* A transaction that commits through the logs can be answered before any store has its delta. */
     struct {
-        struct instant at;        /* of the key's latest prepared entry */
-        struct hybrid_time time;  /* the greatest of its delta, until a leader begins to merge that; then 0 */
-        struct instant merged_at; /* the last time that a leader began such a merge */
+        struct instant at;           /* of the key's latest prepared entry */
+        struct hybrid_time time;     /* the greatest of its delta, until a leader begins to merge that; then 0 */
+        struct instant merged_at;    /* the last time that a leader began such a merge */
+        struct instant merged_since; /* when that leader's region had last prepared an entry */
+        struct instant at_region[SIM_REGIONS_MAX];
     } prepared;
     struct instant mended; /* by a hint or a read, at some owner, the last time */
     uint32_t twin;         /* of a pair: the other counter. What was added stands at the first of them */
