@@ -258,15 +258,16 @@ static void note_merged(struct run *run, const struct key_record *key) {
 
 static void note_prepared(struct run *run, const struct node *node, const struct trace_record *record) {
     struct key_record *key = history_find_key(&run->history, record->key);
-    if (key != NULL && record->kind == TRACE_PREPARED_DELTA) {
-        key->prepared.at = key->prepared.at_region[node->region] = run->world.now;
-        key->prepared.time = record->object->context.greatest;
-    } else if (key != NULL && key->prepared.at.ns != 0) {
-        const struct instant in_region = key->prepared.at_region[node->region];
-        key->prepared.merged_at = run->world.now;
-        key->prepared.merged_since = in_region.ns != 0 ? in_region : key->prepared.at;
-        key->prepared.time.value =
-            key->prepared.time.value > record->object->context.greatest.value ? key->prepared.time.value : 0;
+    if (key == NULL) {
+        return;
+    }
+    struct prepared_delta *prepared = &key->prepared[node->region];
+    if (record->kind == TRACE_PREPARED_DELTA) {
+        *prepared = (struct prepared_delta){run->world.now, record->object->context.greatest};
+    } else if (prepared->at.ns != 0) {
+        key->merged_at = run->world.now;
+        key->merged_since = prepared->at;
+        prepared->time.value = prepared->time.value > record->object->context.greatest.value ? prepared->time.value : 0;
     }
 }
 
@@ -477,9 +478,13 @@ static bool count_copies(struct run *run, const struct key_record *key, uint32_t
                          struct durable_copies *ret_copies) {
     struct view name = view_of_string(key->name);
     const struct op_record *writer = &run->history.operations[run->history.writer_of[value_id]];
-    if (key->prepared.time.value != 0 && key->prepared.at.ns >= writer->start.ns) {
+    for (const struct prepared_delta *prepared = key->prepared; prepared < key->prepared + SIM_REGIONS_MAX;
+         prepared++) {
+        if (prepared->time.value == 0 || prepared->at.ns < writer->start.ns) {
+            continue;
+        }
         /* Either this is the write, or a later transaction has locked the key after the write's own entry. */
-        *ret_copies = final_logged_copies(&run->cluster, key->regions, name, key->prepared.time);
+        *ret_copies = final_logged_copies(&run->cluster, key->regions, name, prepared->time);
         if (ret_copies->owners >= cluster_copies_min(&run->cluster)) {
             return true;
         }

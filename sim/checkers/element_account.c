@@ -81,8 +81,7 @@ struct causes causes_find(const struct element_account *elements, const struct e
     const struct element_log *log = &key->described->log;
     const bool has_doubts = (key->described->windows.open & EXCUSE_BIT(IN_DOUBT)) != 0;
     const struct instant now = elements->account->world->now;
-    const struct instant since =
-        key->described->prepared.merged_at.ns == now.ns ? key->described->prepared.merged_since : now;
+    const struct instant since = key->described->merged_at.ns == now.ns ? key->described->merged_since : now;
     struct causes causes = {0};
     for (size_t index = log->change_count; index-- > 0;) {
         const struct change *change = &log->changes[index];

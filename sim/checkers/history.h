@@ -137,6 +137,12 @@ enum scenario {
 
 enum { QUEUE_KEYS = 3 };
 
+/* A key's latest prepared entry in one region. */
+struct prepared_delta {
+    struct instant at;
+    struct hybrid_time time; /* the greatest of its delta, until a leader begins to merge that; then 0 */
+};
+
 struct key_record {
     char name[KEY_NAME_SIZE]; /* as it is stored (ring/database.h) */
     uint16_t partition;
@@ -167,19 +173,15 @@ struct key_record {
     enum key_part part;
     struct instant unread; /* a write of it went on though too few owners could be read, the last time */
     /* A transaction that commits through the logs can be answered before any store has its delta. */
-    struct {
-        struct instant at;           /* of the key's latest prepared entry */
-        struct hybrid_time time;     /* the greatest of its delta, until a leader begins to merge that; then 0 */
-        struct instant merged_at;    /* the last time that a leader began such a merge */
-        struct instant merged_since; /* when that leader's region had last prepared an entry */
-        struct instant at_region[SIM_REGIONS_MAX];
-    } prepared;
-    struct instant mended; /* by a hint or a read, at some owner, the last time */
-    uint32_t twin;         /* of a pair: the other counter. What was added stands at the first of them */
-    bool is_apart;         /* the keys of its pair or scenario lie in different slots */
-    int64_t difference;    /* first of a pair: its lead over the second, which half-written transactions left */
-    uint32_t holder;       /* of a lock: the client that knows that it has it, and one more; 0: nobody */
-    struct instant locked; /* when the holder asked for the lock */
+    struct prepared_delta prepared[SIM_REGIONS_MAX];
+    struct instant merged_at;    /* the last time that a leader began to merge a prepared delta */
+    struct instant merged_since; /* when that delta was prepared */
+    struct instant mended;       /* by a hint or a read, at some owner, the last time */
+    uint32_t twin;               /* of a pair: the other counter. What was added stands at the first of them */
+    bool is_apart;               /* the keys of its pair or scenario lie in different slots */
+    int64_t difference;          /* first of a pair: its lead over the second, which half-written transactions left */
+    uint32_t holder;             /* of a lock: the client that knows that it has it, and one more; 0: nobody */
+    struct instant locked;       /* when the holder asked for the lock */
     enum collection_kind collection;
     bool is_mixed; /* and sometimes it is a string: plain SETs are among the writes */
     enum scenario scenario;

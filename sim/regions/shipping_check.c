@@ -352,8 +352,10 @@ static void add_write(struct region_run *run, uint32_t operation) {
     for (uint32_t region = 0; region < run->plan.count; region++) {
         const struct durable_copies copies = copies_in(run, &write, 1U << region);
         const bool is_prepared =
-            key->prepared.time.value != 0 && key->prepared.at.ns >= operation_of(run, &write)->start.ns &&
-            final_logged_copies(run->cluster, 1U << region, view_of_string(key->name), key->prepared.time).all > 0;
+            key->prepared[region].time.value != 0 &&
+            key->prepared[region].at.ns >= operation_of(run, &write)->start.ns &&
+            final_logged_copies(run->cluster, 1U << region, view_of_string(key->name), key->prepared[region].time).all >
+                0;
         write.sources |= copies.all > 0 || is_prepared ? 1U << region : 0;
         write.was_on_replica = write.was_on_replica || copies.owners >= cluster_copies_min(run->cluster);
     }

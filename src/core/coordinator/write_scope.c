@@ -17,6 +17,8 @@ struct scoped_reply {
     uint32_t write_quorum;
     bool is_pop;
     bool has_written;
+    bool is_logged;
+    uint64_t judged_at_ms;
     struct write_receipts receipts;
     struct request_reply reply;
 };
@@ -164,6 +166,8 @@ void write_scope_hold(struct shard *shard, const struct request *request, const 
         .write_quorum = write_quorum_of(shard, operation),
         .is_pop = operation_is_pop(operation),
         .has_written = result->has_written,
+        .is_logged = result->is_logged,
+        .judged_at_ms = result->judged_at_ms,
         .receipts = request->write.receipts,
         .reply = {result->outcome, result->reason, blob_copy(&shard->blobs, result->object),
                   blob_copy(&shard->blobs, result->context)},
@@ -200,7 +204,9 @@ static void on_alarm(struct shard *shard, struct alarm *alarm) {
                                       .reason = reply->reason,
                                       .object = blob_view(&reply->object),
                                       .context = blob_view(&reply->context),
-                                      .has_written = held->has_written};
+                                      .has_written = held->has_written,
+                                      .judged_at_ms = held->judged_at_ms,
+                                      .is_logged = held->is_logged};
         origin_answer(shard, &held->origin, &result);
     } else {
         shard->coordinator->in_doubt++;
