@@ -287,7 +287,7 @@ struct result {
     /* From a leader: the time by which it has judged what has expired. Otherwise 0. For a LOCK, it is
      * the earliest time that the transaction may judge by. */
     uint64_t judged_at_ms;
-    bool is_logged;            /* of a repeated attempt: every copy has this result */
+    bool is_logged;            /* of an attempt: every further copy would get this result */
     uint64_t horizon;          /* with REASON_STALE_ATTEMPT: the leader takes no attempt up to this number; or 0 */
     uint64_t unconfirmed_term; /* the counter of a term that the receiver must confirm (routing/confirming.h); or 0 */
     /* Only in a cluster with regions (coordinator/no_ops.h): */

@@ -246,12 +246,24 @@ static void finish_merged(struct shard *shard, struct request *request) {
                                                                                                          request);
 }
 
+/* The write is committed, so another copy of the request would only find its receipt and wait again. */
+static void give_up_copies(struct shard *shard, struct request *request) {
+    if (request->agreement.attempt != NULL) {
+        attempt_close(shard, request->agreement.attempt);
+        request->agreement.attempt = NULL;
+    }
+}
+
 static void on_copies_written(struct shard *shard, uint64_t id, const struct result *result) {
     struct request *request = request_find(shard, id);
     ENSURE(request != NULL && request->agreement.awaits_copies);
     /* A pop is committed, and an error would lose its item. */
-    (result->outcome == OUTCOME_DONE || operation_is_pop(&request->operation) ? finish_merged : request_fail)(shard,
-                                                                                                              request);
+    if (result->outcome == OUTCOME_DONE || operation_is_pop(&request->operation)) {
+        finish_merged(shard, request);
+        return;
+    }
+    give_up_copies(shard, request);
+    request_finish(shard, request, &(struct result){.outcome = OUTCOME_INDOUBT, .is_logged = true});
 }
 
 static bool may_need_hints(const struct shard *shard, const struct request *request) {
@@ -319,9 +331,8 @@ void agreement_on_deadline(struct shard *shard, struct request *request) {
     }
     timers_schedule(&shard->timers, &request->deadline.timer,
                     instant_after_ms(shard_now(shard), shard->options.deadline_ms));
-    if (request->agreement.awaits_copies && request->agreement.attempt != NULL) { /* another copy would only wait too */
-        attempt_close(shard, request->agreement.attempt);
-        request->agreement.attempt = NULL;
+    if (request->agreement.awaits_copies) {
+        give_up_copies(shard, request);
     }
     request_disown(shard, request);
 }

@@ -209,8 +209,9 @@ static void on_alarm(struct shard *shard, struct alarm *alarm) {
                                       .is_logged = held->is_logged};
         origin_answer(shard, &held->origin, &result);
     } else {
+        /* A logged answer is final. Another copy of the request would only find the same receipt. */
         shard->coordinator->in_doubt++;
-        origin_answer_outcome(shard, &held->origin, OUTCOME_INDOUBT, "");
+        origin_answer(shard, &held->origin, &(struct result){.outcome = OUTCOME_INDOUBT, .is_logged = held->is_logged});
     }
     blob_give(&shard->blobs, &reply->object);
     blob_give(&shard->blobs, &reply->context);

@@ -108,7 +108,7 @@ bool resending_takes_result(struct shard *shard, struct relay *relay, const stru
     relay_close(shard, relay, UINT64_MAX);
     if (relay_is_resending(relay)) {
         take_result(shard, relay, result);
-    } else if (result->outcome == OUTCOME_INDOUBT) {
+    } else if (result->outcome == OUTCOME_INDOUBT && !result->is_logged) {
         resending_begin(shard, relay);
     } else if (result->outcome == OUTCOME_NOREPLICAS && reason_is_of_attempt(result->reason)) {
         take_refusal_of_attempt(shard, relay, result);
