@@ -263,16 +263,6 @@ static void send_calls(struct connection_state *connection) {
     buffer_release(&text);
 }
 
-/* With `ordering bulk`, the commands of a bulk load may overlap, so a pipeline has no write twice in a row. */
-static void draw_call(struct connection_state *connection, uint32_t at) {
-    struct serial_run *serial = connection->serial;
-    struct serial_request *request = &connection->requests[at];
-    const bool is_bulk = serial->run->cluster_options.ordering == ORDERING_BULK && at > connection->answered;
-    do {
-        request_draw(&serial->source, request, &serial->history.calls[connection->index][at]);
-    } while (is_bulk && request_repeats_write(request, request - 1));
-}
-
 static void on_thought(struct world *world, struct world_event *event) {
     struct connection_state *connection = CONTAINER_OF(event, struct connection_state, next);
     struct serial_run *serial = connection->serial;
@@ -280,7 +270,7 @@ static void on_thought(struct world *world, struct world_event *event) {
     (void)world;
     for (uint64_t left = rng_between(&serial->run->rng, 1, uses(serial, SERIAL_PIPELINES) ? PIPELINE_MAX : 1); left > 0;
          left--, ++*count) {
-        draw_call(connection, *count);
+        request_draw(&serial->source, &connection->requests[*count], &serial->history.calls[connection->index][*count]);
     }
     connection->sends_left--;
     send_calls(connection);

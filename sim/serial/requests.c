@@ -199,19 +199,6 @@ void request_draw(struct serial_source *source, struct serial_request *ret_reque
     }
 }
 
-bool request_repeats_write(const struct serial_request *request, const struct serial_request *previous) {
-    if (request->form != FORM_COMMAND || previous->form != FORM_COMMAND) {
-        return false;
-    }
-    const size_t size = strcspn(request->templates[0], " ") + 1;
-    bool is_write = false;
-    for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++) {
-        is_write =
-            is_write || (commands[i].template == request->templates[0] && workload_of(&commands[i]) == SERIAL_WRITES);
-    }
-    return is_write && strncmp(request->templates[0], previous->templates[0], size) == 0;
-}
-
 bool request_final_read(uint32_t index, struct serial_request *ret_request, struct serial_call *ret_call) {
     static const char *const reads[] = {"HGET K F", "SISMEMBER K F", "ZSCORE K F"};
     enum { CELLS = STRING_ROWS + (MODEL_ROWS - STRING_ROWS) * MODEL_FIELDS };

@@ -51,8 +51,6 @@ struct serial_source {
 
 void requests_begin_round(struct serial_source *source);
 void request_draw(struct serial_source *source, struct serial_request *ret_request, struct serial_call *ret_call);
-/* Whether both are single writes with the same command. */
-bool request_repeats_write(const struct serial_request *request, const struct serial_request *previous);
 /* These reads show a round's final state. Returns false if `index` is beyond the last of them. */
 bool request_final_read(uint32_t index, struct serial_request *ret_request, struct serial_call *ret_call);
 void request_pop(uint32_t list, struct serial_request *ret_request, struct serial_call *ret_call);

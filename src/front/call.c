@@ -2,6 +2,7 @@
 
 #include "front/commands/commands.h"
 #include "front/access/guard.h"
+#include "front/transactions/batches.h"
 #include "front/transactions/joint.h"
 #include "front/monitoring/monitors.h"
 #include "front/ordering/ordering.h"
@@ -390,6 +391,7 @@ static void batch_queue(struct call *call) {
         write_sized(&batch->commands, call->arguments[i]);
     }
     batch->count++;
+    batch_note_queued(call);
     batch->subscribes |= command_subscribes_to(call->command) != CHANNEL_KINDS;
     batch->has_writes |= call_counts_as_write(call);
     resp_write_raw(call->reply, VIEW("+QUEUED\r\n"));

@@ -45,9 +45,7 @@ struct rights;
 /* ---- the order of a session's operations on one key ---- */
 
 /* Reads of a key may be in flight together. A write is alone: if it is retried at another node, the next one must not
- * overtake it. Pipelined writes of one key share a run instead (runs.h). A few plain SETs wait in its line, because
- * they need no lock and a run does. */
-enum { KEY_LINE_SETS_MAX = 4 };
+ * overtake it. */
 enum key_use { KEY_USE_READ, KEY_USE_WRITE, KEY_USE_COUNT };
 
 /* A key of a session with operations in flight. Those that have to wait for them stand in its line, and the session
@@ -93,8 +91,6 @@ void busy_keys_init(struct busy_keys *keys);
 void busy_keys_release(struct busy_keys *keys);
 /* Whether an operation may start beside those in flight. `hash`: hash64() of the key, seed 0. */
 bool busy_keys_allow(const struct busy_keys *keys, uint64_t session_id, uint64_t hash, enum key_use use);
-/* Whether fewer than KEY_LINE_SETS_MAX operations wait for the key. */
-bool busy_keys_have_short_line(const struct busy_keys *keys, uint64_t session_id, uint64_t hash);
 struct busy_key *busy_key_begin(struct busy_keys *keys, uint64_t session_id, uint64_t hash, enum key_use use);
 /* Whose turn that makes it is among the ready. */
 void busy_key_end(struct busy_keys *keys, struct busy_key *key, enum key_use use);
@@ -139,20 +135,32 @@ void flight_end(struct flights *flights, struct flight *flight);
 /* ---- MULTI ---- */
 
 /* Where a queued command runs (batches.h). */
-enum command_place { PLACE_SESSION, PLACE_TRANSACTION };
+enum command_place {
+    PLACE_SESSION,
+    PLACE_TRANSACTION,
+    PLACE_BOTH, /* a SELECT, which the commands behind it need in either place */
+};
 
+/* The commands of a batch that have been planned: first its prefix, if it has one, and then the rest. */
 struct segment {
     struct buffer places;  /* a byte for each command that has not been answered; empty: not planned yet */
     struct buffer replies; /* of those commands that ran in the transaction */
-    bool may_fall_back;    /* past the limits of a transaction, its commands run one by one */
-    size_t key_count;
-    uint8_t database;    /* after the transaction */
-    bool is_whole_batch; /* the transaction's reply is that of EXEC */
-    bool reads_several_keys;
+    uint8_t database;      /* after the transaction */
+    bool is_whole_batch;   /* the transaction's reply is that of EXEC */
+};
+
+/* Where the barriers are among the queued commands (batches.h). */
+struct batch_layout {
+    uint32_t prefix_count;               /* commands that run before the transaction */
+    bool has_transaction;                /* a command or a watch needs it, so the prefix has ended */
+    const struct command *before_reads;  /* the first barrier since then that no command on keys may follow */
+    const struct command *before_writes; /* the first that no write may follow */
+    const struct command *obstacle;      /* EXEC is refused because of this one */
 };
 
 struct batch {
     struct buffer commands; /* count, then sized arguments, of each */
+    struct batch_layout layout;
     struct segment segment;
     uint32_t count;
     uint32_t left;     /* running: commands still to begin */
@@ -160,7 +168,7 @@ struct batch {
     bool has_writes;   /* among its commands */
     bool subscribes;   /* likewise */
     bool is_running;   /* EXEC came */
-    bool is_submitted; /* EXEC came, and waits for a result that decides whether the commands run one by one */
+    bool is_submitted; /* EXEC came, and waits for the result of the transaction */
     bool is_aborted;   /* a command could not be queued */
 };
 
@@ -170,7 +178,7 @@ struct batch {
 enum overlap {
     OVERLAP_NONE,
     OVERLAP_READS,
-    OVERLAP_WRITES, /* plain writes with the same command, on other keys */
+    OVERLAP_SAME_COMMAND, /* one of those that a restore sends */
     OVERLAP_MESSAGES,
     OVERLAP_ANY, /* only commands on the same key keep their order */
 };

@@ -90,13 +90,9 @@ uint64_t object_print(const struct object *object, struct wall_time now) {
     return print_of(object, now, false);
 }
 
-uint64_t object_summed_print(const struct object *object, struct wall_time now) {
-    return print_of(object, now, true);
-}
-
 uint64_t object_exact_print(const struct object *object, struct wall_time now) {
     const struct expiry hour = object_hour(object);
-    uint64_t parts[] = {object_summed_print(object, now), 0};
+    uint64_t parts[] = {print_of(object, now, true), 0};
     for (uint32_t i = 0; i < object->value_count; i++) {
         const struct value *value = &object->values[i];
         const bool counts = value_is_live_in(value, hour, now) && value->expiry.stamp.value > parts[1];

@@ -10,12 +10,9 @@
  * A value that is not live counts beside a live one, because it may hide that (version/shown.h). */
 uint64_t object_print(const struct object *object, struct wall_time now);
 
-/* The next two prints are 0 if the first one is. */
-
-/* Covers the sum of the counters instead of each one, so that a fold (version/fold.h) is no change. */
-uint64_t object_summed_print(const struct object *object, struct wall_time now);
-/* Like the summed print, and also covers when each expiry was set. A TTL that is changed and changed back therefore
- * counts as a change. */
+/* The print that WATCH uses, which is 0 if object_print() is. It also covers when each expiry was set, so a TTL that
+ * is changed and changed back counts as a change. It covers the sum of the counters instead of each one, so a fold
+ * (version/fold.h) does not. */
 uint64_t object_exact_print(const struct object *object, struct wall_time now);
 
 /* When a value, a tombstone or an element was last written. This reveals that an absent key has come and gone. Unlike

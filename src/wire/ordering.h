@@ -3,7 +3,7 @@
 #define GRAMME_WIRE_ORDERING_H
 
 enum ordering {
-    ORDERING_BULK,   /* in order, but consecutive plain writes with the same command on different keys may overlap */
+    ORDERING_BULK,   /* in order, but other commands may pass a blocked client that has been woken */
     ORDERING_STRICT, /* in order */
     ORDERING_PER_KEY /* only commands on the same key keep their order, and reads do not wait for commits */
 };

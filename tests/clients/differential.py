@@ -32,6 +32,8 @@ from same_replies import differences, harness, read_reply
 from servers import MOVED_OFFSET, REDIS, RedisCluster, Reference
 
 BATCH = 400
+# Gramme refuses a MULTI block that has one of these between its commands on keys.
+OUTSIDE_TRANSACTIONS = {"DBSIZE", "KEYS", "SCAN", "RANDOMKEY", "FUNCTION", "SCRIPT"}
 PATIENCE_S = 60
 NEVER_MS = 10_000_000  # what expires, expires long after the test or has expired already
 
@@ -299,6 +301,7 @@ class Generator:
         while len(commands) < BATCH:
             if self.random.random() < 0.02:
                 inner = [command for _ in range(self.random.randint(0, 5)) for command in self.command()]
+                inner.sort(key=lambda command: command[0].upper() in OUTSIDE_TRANSACTIONS)
                 commands += [["MULTI"], *inner, [self.any(["EXEC", "EXEC", "EXEC", "DISCARD"])]]
             else:
                 commands += self.command()

@@ -57,6 +57,7 @@ def test_a_write_that_changes_nothing_does_not_spoil_watch(pair):
     assert not compare_watch(pair, "set", [["EVAL", "redis.call('SADD', KEYS[2], 'a')", 2, "zset", "set"]])
     assert compare_watch(pair, "set", words("SADD set c; SREM set c; SADD set a"))
     assert compare_watch(pair, "set", words("SADD set a; SREM set a; SADD set a"))
+    assert compare_watch(pair, "string", words("EXPIRE string 100; PERSIST string"))
     assert compare_watch(pair, "zset", words("ZADD zset 5 a; ZADD zset 1 a; ZADD zset 1 a"))
 
 
@@ -67,7 +68,8 @@ MULTI; SET a 0; SELECT 3; SET a 3; SELECT 99; INCR b; SELECT 4; GET a; SET b 4; 
 SELECT 5; MULTI; SET a 5; SELECT 0; GET a; SET c 0; EXEC; GET c
 SELECT 6; WATCH a; SELECT 0; MULTI; UNWATCH; PING; EXEC
 MULTI; INCR n; CLIENT SETNAME me; GET a; CLIENT GETNAME; UNWATCH; PUBSUB NUMPAT; INCR n; EXEC
-MULTI; FLUSHDB; SET a 1; SET b 2; DBSIZE; INCR a; INCR b; KEYS a; EXEC
+MULTI; FLUSHDB; SET a 1; SET b 2; INCR a; INCR b; DBSIZE; GET a; KEYS a; EXEC
+MULTI; SELECT 8; SET a 1; SET b 1; DBSIZE; SELECT 9; DBSIZE; GET a; EXEC; DBSIZE
 MULTI; SCRIPT LOAD return(7); EVALSHA 0a3d3d5ae0a3d3d5ae0a3d3d5ae0a3d3d5ae0a3d 0; INCR a; INCR b; EXEC
 WATCH a; SET a 9; MULTI; SET b 0; SELECT 7; CLIENT SETNAME no; EXEC; GET b; CLIENT GETNAME
 WATCH a; MULTI; SET a 1; SET b 1; DBSIZE; GET a; EXEC; WATCH a; INCR a; MULTI; DBSIZE; GET b; EXEC; GET b

@@ -621,7 +621,7 @@ static void requests_go_to_the_peer_s_shard_that_owns_the_partition(void **state
     rig_key_of_peer_shard(rig, "odd", "AB", 1);
     client(rig, "SET even v");
     says(rig, "disk: write even a1=v", "B: put even a1=v");
-    client(rig, "SET odd w");
+    client_of(rig, 1, "SET odd w");
     says(rig, "disk: write odd aa1=w", "B/1: put odd aa1=w");
     rig_free(rig);
 }

@@ -16,8 +16,8 @@ static void a_write_waits_while_the_disk_moves(void **state) {
     (void)state;
     struct rig *rig = coordinating_all();
     rig->agrees_with_reads = true;
-    client_of(rig, 0, "SET j one");
-    client_of(rig, 1, "SET l two");
+    client_of(rig, 1, "SET j one");
+    client_of(rig, 2, "SET l two");
     client(rig, "SET k v");
     answer_nth(rig, 'B', 2, "stored");
     rig_forget(rig);

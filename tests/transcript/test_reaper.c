@@ -580,7 +580,7 @@ static void what_is_put_over_an_old_hint_is_as_old(void **state) {
     rig_key(rig, "i", "ABCDE");
     client(rig, "SET h w");
     says(rig, "disk: write h a1=w over e1 for BA", "E: hint h a1=w over e1, for B");
-    client(rig, "SET i w");
+    client_of(rig, 1, "SET i w");
     says(rig, "disk: write i aa1=w for A", "E: hint i aa1=w, for B, fence 2");
     rig_free(rig);
 }

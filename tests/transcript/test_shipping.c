@@ -1,6 +1,7 @@
 /* Background work between two regions of one node each: A is "east", and B is "west". */
 #include "core_group.h"
 
+#include "front/state.h"
 #include "regions/shipping_state.h"
 #include "replica/due.h"
 #include "replica/label.h"
@@ -45,6 +46,7 @@ static void both_queues_share_the_budget(void **state) {
     struct group *group = with_backlog();
     struct rig *rig = group_rig(group, 'A');
     const struct outbox_queue *queues = rig->shard->shipping->destinations[1].outbox.queues;
+    rig->assembly.redis.front->options.ordering = ORDERING_PER_KEY; /* one connection has all the writes in flight */
     for (int i = 0; i < OUTBOX_BYTES / VALUE_BYTES; i++) {
         client(rig, "GRAMME.PUT urgent%d x*%d SCOPE all-regions", i, VALUE_BYTES);
         group_run(group, 1);

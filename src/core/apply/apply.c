@@ -112,6 +112,24 @@ static bool expiry_conditions_hold(const struct operation *operation, const stru
            (!requires_ttl(operation, TTL_IF_EARLIER) || old_ms == 0 || new_ms < old_ms);
 }
 
+/* A PERSIST of a string without a TTL writes nothing, because WATCH would take its timestamp for a change. Without a
+ * majority it does write, to win against an EXPIRE that it could not see. */
+static bool is_idle_persist(const struct operation *operation, const struct object *object, struct wall_time now) {
+    struct value collection;
+    if (operation->expires_at_ms != 0 || has(operation, OPERATION_WITHOUT_MAJORITY) ||
+        object_live_collection(object, now, &collection)) {
+        return false;
+    }
+    const struct expiry of_elements = object_hour(object);
+    for (uint32_t i = 0; i < object->value_count; i++) {
+        const struct value *value = &object->values[i];
+        if (value_is_live_in(value, of_elements, now) && value_expiry(value, of_elements).at.ms != 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
 /* `shown` is the value that a GET would return, or NULL. */
 static bool conditions_hold(const struct operation *operation, const struct object *object, const struct value *shown,
                             struct wall_time now) {
@@ -119,7 +137,7 @@ static bool conditions_hold(const struct operation *operation, const struct obje
         return false;
     }
     if (operation->kind == OPERATION_EXPIRE) {
-        return shown != NULL;
+        return shown != NULL && !is_idle_persist(operation, object, now);
     }
     if (has(operation, OPERATION_TOMBSTONE)) {
         return !has(operation, OPERATION_IF_PRESENT) || object_has_live(object, now);

@@ -12,11 +12,6 @@ static bool is_on_key(const struct operation *operation) {
            !operation_transaction(operation).on_keys;
 }
 
-bool consistency_persist_needs_ttl(const struct shard *shard, const struct operation *operation) {
-    return operation->kind == OPERATION_EXPIRE && operation->expires_at_ms == 0 &&
-           keyspace_is_linearizable(keyspace_of_key(shard->options.keyspaces, operation->key));
-}
-
 /* With N=1, R=1 must find every acknowledged write. After a crash, the log has the latest ones until a term merges
  * them. */
 static bool must_recover_log(const struct shard *shard, struct view key) {
@@ -62,7 +57,6 @@ struct operation consistency_classify(const struct shard *shard, const struct op
     } else if (operation->kind != OPERATION_MERGE && !operation_reads_one_replica(operation)) {
         classified.flags |= OPERATION_NEEDS_LEADER | OPERATION_LINEARIZABLE;
         classified.flags &= ~(uint32_t)OPERATION_MAY_SKIP_READ;
-        classified.ttl_conditions |= consistency_persist_needs_ttl(shard, operation) ? TTL_IF_SOME : 0;
     }
     return classified;
 }

@@ -20,8 +20,5 @@ struct shard;
 struct operation consistency_classify(const struct shard *shard, const struct operation *operation);
 /* Takes a classified operation on a key. The outcome is DONE if it may go on. */
 struct result consistency_refusal(const struct shard *shard, const struct operation *operation);
-/* Whether this is a PERSIST that must write nothing if the key has no TTL. On an ordinary key it does write then, to
- * win against a concurrent EXPIRE. A linearizable key has no concurrent writes, and its watches would see the write. */
-bool consistency_persist_needs_ttl(const struct shard *shard, const struct operation *operation);
 
 #endif

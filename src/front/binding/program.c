@@ -335,7 +335,7 @@ static bool count_entries(const struct running *running, size_t *ret_count) {
     return reader_finished(&reader);
 }
 
-/* Appends the replies of the commands, for EXEC as an array. If a batch that may fall back is refused, the
+/* Appends the replies of the commands, for EXEC as an array. If a pipeline's run is refused, the
  * client's session runs it command by command, so it is refused early. */
 static void run_batch(struct running *running, struct buffer *reply) {
     const struct program_call *call = running->state->run.call;

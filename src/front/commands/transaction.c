@@ -1,4 +1,4 @@
-/* MULTI and EXEC. front/transactions/batches.h explains how the queued commands are divided between transactions and
+/* MULTI and EXEC. front/transactions/batches.h explains how the queued commands are divided between a transaction and
  * the session. */
 #include "front/transactions/batches.h"
 #include "front/commands/commands.h"
@@ -54,10 +54,6 @@ static void finish_exec(struct answer *answer) {
 static const struct pending_kind exec_kind = {
     .gather = report_deliver, .finish = finish_exec, .is_alone = true, .outlives_session = true};
 
-static bool falls_back(const struct segment *segment, const struct result *result) {
-    return segment->may_fall_back && batch_exceeds_limits(result, segment->key_count);
-}
-
 /* EXEC's array has begun, so the transaction's error becomes the reply of each of its commands. */
 static void keep_error(struct answer *answer, struct segment *segment) {
     struct answer failed = *answer;
@@ -66,7 +62,7 @@ static void keep_error(struct answer *answer, struct segment *segment) {
     failed.reply = &error;
     finish_exec(&failed);
     for (size_t i = 0; i < places.size; i++) {
-        if (places.data[i] == PLACE_TRANSACTION) {
+        if (places.data[i] != PLACE_SESSION) {
             buffer_append_view(&segment->replies, buffer_view(&error));
         }
     }
@@ -76,22 +72,15 @@ static void keep_error(struct answer *answer, struct segment *segment) {
 static void finish_segment(struct answer *answer) {
     struct session *session = answer->pending->session;
     struct segment *segment = &session->batch->segment;
-    if (falls_back(segment, answer->result)) {
-        answer->front->statistics.unisolated_reads += segment->reads_several_keys ? 1 : 0;
-        segment_run_one_by_one(segment);
-        begin_batch(answer->front, session, answer->reply);
-        return;
-    }
     struct view reply = answer->result->outcome == OUTCOME_DONE ? report_strip(answer) : (struct view){0};
     bool has_run = view_starts_with(reply, VIEW("*")) && !view_starts_with(reply, VIEW("*-1"));
-    /* If the batch goes on, its later commands are meant for the selected database even though this segment failed. */
-    session->database = has_run || session->batch->is_running ? segment->database : session->database;
     if (has_run && !segment->is_whole_batch) {
         buffer_append_view(&segment->replies, replies_of_array(reply));
         begin_batch(answer->front, session, answer->reply);
     } else if (session->batch->is_running) {
         keep_error(answer, segment);
     } else {
+        session->database = has_run ? segment->database : session->database;
         /* Messages were kept back while the batch might still have begun. The session delivers them when it resumes. */
         session_end_batch(answer->front, session);
         session->has_more = session->has_more || buffer_size(&session->told) > 0;
@@ -110,7 +99,7 @@ static void submit(struct call *call, const struct transaction_plan *plan) {
     struct session *session = call->session;
     struct batch *batch = session->batch;
     const struct segment *segment = &batch->segment;
-    bool keeps_batch = !segment->is_whole_batch || segment->may_fall_back || segment->database != session->database;
+    bool keeps_batch = !segment->is_whole_batch || segment->database != session->database;
     struct pending *pending = pending_begin(front, session, keeps_batch ? &segment_kind : &exec_kind, 1);
     pending->command = batch->is_running ? NULL : pending->command; /* EXEC is counted once */
     if (segment->is_whole_batch) {
@@ -152,8 +141,6 @@ static void begin_segment(struct call *call) {
     if (subscribes) {
         prepare_subscriptions(call);
     }
-    bool has_commands = view_find(buffer_view(&segment->places), PLACE_TRANSACTION) < buffer_size(&segment->places);
-    front->statistics.unisolated_reads += segment->reads_several_keys && !has_commands ? 1 : 0;
     if (plan.has_transaction) {
         submit(call, &plan.transaction);
     } else {
@@ -170,11 +157,16 @@ static bool run_next_command(struct front *front, struct session *session, const
     struct reader reader = reader_of(buffer_view(&batch->commands));
     struct view *arguments;
     size_t count = batch_read_queued(&reader, turn->arena, &arguments);
-    if (buffer_view(&segment->places).data[0] == PLACE_TRANSACTION) {
+    const enum command_place place = buffer_view(&segment->places).data[0];
+    if (place != PLACE_SESSION) {
         struct view replies = buffer_view(&segment->replies);
         struct view reply = replies_take(&replies, 1);
         call_replay(front, session, arguments, count, reply, turn);
         buffer_consume(&segment->replies, reply.size);
+        int64_t database;
+        if (place == PLACE_BOTH && view_to_int64(arguments[1], &database)) {
+            session->database = (uint8_t)database;
+        }
     } else if (!call_run(front, session, arguments, count, turn)) {
         return false;
     }
@@ -206,6 +198,14 @@ bool exec_continue(struct front *front, struct session *session, const struct tu
     return true;
 }
 
+static void refuse_obstacle(struct call *call, const struct command *obstacle) {
+    session_end_batch(call->front, call->session);
+    watched_clear(call->session);
+    CALL_ERROR_OF(call, VIEW("EXECABORT Transaction discarded because '"),
+                  view_of_string(obstacle->parent != NULL ? obstacle->parent : obstacle->name),
+                  VIEW("' cannot run in the middle of a transaction. Send that command before MULTI or after EXEC"));
+}
+
 void run_exec(struct call *call) {
     struct session *session = call->session;
     struct batch *batch = session->batch;
@@ -219,13 +219,8 @@ void run_exec(struct call *call) {
         call_error(call, VIEW("EXECABORT Transaction discarded because of previous errors."));
         return;
     }
-    const struct command *barrier = session->watched_count > 0 ? batch_barrier_before_write(call) : NULL;
-    if (barrier != NULL) {
-        session_end_batch(call->front, session);
-        watched_clear(session);
-        CALL_ERROR_OF(call, VIEW("EXECABORT Transaction discarded because WATCH cannot protect the writes after '"),
-                      view_of_string(barrier->parent != NULL ? barrier->parent : barrier->name),
-                      VIEW("'. Send that command before MULTI or after EXEC"));
+    if (batch->layout.obstacle != NULL) {
+        refuse_obstacle(call, batch->layout.obstacle);
         return;
     }
     if (batch->has_writes && front_holds(call->front, true)) {

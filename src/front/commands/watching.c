@@ -1,19 +1,11 @@
 /* WATCH: EXEC runs only if the keys are as they were. What they hold is read here, and once more where they are held.
  */
 #include "front/commands/commands.h"
-#include "front/key_consistency.h"
 #include "front/transactions/watched.h"
 #include "version/object_codec.h"
 #include "orset/print.h"
 
-/* PERSIST on an ordinary key without a TTL must not spoil a watch. It does write a timestamp, so that it wins against
- * an earlier EXPIRE which it has not seen. Such a key therefore gets the print that ignores those timestamps. */
-static uint64_t print_of(const struct answer *answer, const struct object *object, bool is_linearizable) {
-    const bool is_exact = is_linearizable || object_life(object).expires_at_ms != 0;
-    return is_exact ? object_exact_print(object, answer->wall) : object_summed_print(object, answer->wall);
-}
-
-static void keep_watched(struct answer *answer, bool is_linearizable) {
+static void gather_watch(struct answer *answer) {
     struct object object = object_empty();
     struct view bytes = answer->result->object;
     answer_count(answer);
@@ -21,7 +13,7 @@ static void keep_watched(struct answer *answer, bool is_linearizable) {
         answer_count_failure(answer, OUTCOME_REFUSED, VIEW("IOERR the data stored under this key cannot be read"));
         return;
     }
-    struct watched_key watched = {.print = print_of(answer, &object, is_linearizable)};
+    struct watched_key watched = {.print = object_exact_print(&object, answer->wall)};
     if (watched.print != 0 && object.collection != NULL &&
         object.collection->field_expiries.last.ms > answer->wall.ms) {
         /* No field expires before the next expiry, so EXEC need not ask what was reclaimed until then. */
@@ -35,14 +27,6 @@ static void keep_watched(struct answer *answer, bool is_linearizable) {
         watched.absent_since = answer->result->absent_since;
     }
     (void)answer_keep(answer, view_of(&watched, sizeof(watched)));
-}
-
-static void gather_watch(struct answer *answer) {
-    keep_watched(answer, false);
-}
-
-static void gather_linearizable_watch(struct answer *answer) {
-    keep_watched(answer, true);
 }
 
 static void finish_watch(struct answer *answer) {
@@ -70,13 +54,6 @@ static const struct pending_kind watch_kind = {
     .is_alone = true,
 };
 
-static const struct pending_kind linearizable_watch_kind = {
-    .gather = gather_linearizable_watch,
-    .finish = finish_watch,
-    .operation = {.kind = OPERATION_READ, .flags = OPERATION_AT_FIRST, .read.is_watch = true},
-    .is_alone = true,
-};
-
 void run_watch(struct call *call) {
     struct front *front = call->front;
     if (call->session->batch != NULL) {
@@ -94,8 +71,7 @@ void run_watch(struct call *call) {
         return;
     }
     uint32_t parts = (uint32_t)(call->count - 1);
-    const struct pending_kind *kind = call_key_mix(call) == KEYS_LINEARIZABLE ? &linearizable_watch_kind : &watch_kind;
-    struct pending *pending = pending_begin(front, call->session, kind, parts);
+    struct pending *pending = pending_begin(front, call->session, &watch_kind, parts);
     pending->extra = blob_copy(&front->blobs, buffer_view(&front->encoding));
     pending_gather_parts(front, pending, parts);
     scatter_begin(front, pending, call->arguments + 1);

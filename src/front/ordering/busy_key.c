@@ -39,15 +39,6 @@ bool busy_keys_allow(const struct busy_keys *keys, uint64_t session_id, uint64_t
     return key == NULL || (list_empty(&key->line) && may_go_beside(key, use));
 }
 
-bool busy_keys_have_short_line(const struct busy_keys *keys, uint64_t session_id, uint64_t hash) {
-    const struct busy_key *key = find(keys, session_id, hash);
-    const struct list_node *waiter = key != NULL ? list_first(&key->line) : NULL;
-    for (uint32_t count = 1; waiter != NULL && count < KEY_LINE_SETS_MAX; count++) {
-        waiter = list_next(&key->line, waiter);
-    }
-    return waiter == NULL;
-}
-
 struct busy_key *busy_key_begin(struct busy_keys *keys, uint64_t session_id, uint64_t hash, enum key_use use) {
     struct busy_key *key = find(keys, session_id, hash);
     if (key == NULL) {

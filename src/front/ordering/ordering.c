@@ -4,26 +4,11 @@
 #include "front/commands/commands.h"
 #include "front/ordering/runs.h"
 #include "front/scripts/scripted.h"
-#include "front/transactions/survey.h"
-#include "ring/database.h"
 
 /* Other commands concern only the connection or the node, and wait by themselves if they have to. */
 static bool is_ordered(const struct command *command) {
     return command->keys.first != 0 || (command->flags & (COMMAND_WRITE | COMMAND_READONLY)) != 0 ||
            command->group == GROUP_PUBSUB || command->group == GROUP_SCRIPTING || command->run == run_exec;
-}
-
-/* A command of a bulk load: it stores, adds to or removes one key, and has no condition. */
-static bool is_plain_write(const struct call *call) {
-    command_handler *run = call->command->run;
-    if (run == run_mset || run == run_del) {
-        return call->count == (run == run_mset ? 3 : 2);
-    }
-    if (run == run_expire || run == run_pexpire || run == run_expireat || run == run_pexpireat) {
-        return call->count == 3;
-    }
-    return call_may_skip_read(call) || run == run_incr || run == run_incrby || run == run_decr || run == run_decrby ||
-           run == run_restore;
 }
 
 enum overlap ordering_overlap_of(const struct call *call) {
@@ -34,37 +19,24 @@ enum overlap ordering_overlap_of(const struct call *call) {
     if (command->keys.first == 0 || (command->flags & COMMAND_BLOCKING) != 0 || command_runs_script(command)) {
         return OVERLAP_NONE;
     }
-    const bool is_own = !command_runs_on_copies(command); /* such as GRAMME.PUT, which can be in no run */
-    if (!is_own && (command->flags & COMMAND_READONLY) != 0) {
-        return OVERLAP_READS;
+    const bool is_read = (command->flags & COMMAND_READONLY) != 0;
+    if (command_runs_on_copies(command)) {
+        return is_read ? OVERLAP_READS : OVERLAP_NONE;
     }
-    const bool is_bulk =
-        is_own ? command->group != GROUP_TRANSACTIONS && command->keys.first == 1 : is_plain_write(call);
-    return call->front->options.ordering == ORDERING_BULK && is_bulk ? OVERLAP_WRITES : OVERLAP_NONE;
+    /* Gramme's own commands can be in no run, and a restore would take a round trip for each key. */
+    const bool is_of_restore = is_read || command->run == run_gramme_restore;
+    return is_of_restore && call->front->options.ordering == ORDERING_BULK ? OVERLAP_SAME_COMMAND : OVERLAP_NONE;
 }
 
-/* A MULTI block that runs command by command was too large for a transaction, and would take too long in order. */
 static bool keeps_order(const struct call *call) {
-    const struct session *session = call->session;
-    return call->front->options.ordering != ORDERING_PER_KEY &&
-           session->order.position >= session->order.unordered_until &&
-           (session->batch == NULL || !session->batch->is_running);
-}
-
-static bool may_write_key(const struct call *call) {
-    const struct view key = database_stored(call->session->database, call->arguments[1], call->turn->arena);
-    const struct busy_keys *busy = &call->front->busy_keys;
-    const uint64_t hash = hash64(key, 0);
-    return busy_keys_allow(busy, call->session->id, hash, KEY_USE_WRITE) ||
-           (call_is_repeatable_set(call) && busy_keys_have_short_line(busy, call->session->id, hash));
+    const struct session_order *order = &call->session->order;
+    return call->front->options.ordering != ORDERING_PER_KEY && order->position >= order->unordered_until;
 }
 
 static bool may_overlap(const struct call *call, enum overlap overlap) {
     const struct session_order *order = &call->session->order;
-    if (overlap == OVERLAP_NONE || overlap != order->overlap) {
-        return false;
-    }
-    return overlap != OVERLAP_WRITES || (call->command == order->command && may_write_key(call));
+    return overlap != OVERLAP_NONE && overlap == order->overlap &&
+           (overlap != OVERLAP_SAME_COMMAND || call->command == order->command);
 }
 
 static bool reads_several_keys(const struct call *call) {

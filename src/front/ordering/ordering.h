@@ -3,7 +3,7 @@
  *
  *     reads      overlap, and are repeated if a write has come in between (rereads.h)
  *     messages   overlap, because they all take the same path
- *     any mix    runs as one transaction (runs.h)
+ *     writes     run as one transaction, with any reads and messages between them (runs.h)
  *
  * docs/guarantees.md lists the cases in which commands on different keys overlap although that can be seen. */
 #ifndef GRAMME_FRONT_ORDERING_ORDERING_H

@@ -14,7 +14,6 @@ enum {
     SERIES_WITHOUT_RUN_MAX = 2,
     /* Commands that overlap in series of this length are cheaper without locks, in spite of the round trips. */
     LONG_SERIES_COMMANDS = 64,
-    KEY_SLOTS = 256,
 };
 
 /* The commands that could form a run. A *series* is a stretch of them that could overlap instead. */
@@ -24,10 +23,8 @@ struct candidates {
     size_t weight;
     uint64_t end; /* the position behind the last */
     uint32_t series_count;
-    enum overlap overlap;        /* of the last series */
-    uint32_t written[KEY_SLOTS]; /* tags of the keys that it writes; one may displace another */
-    uint8_t repeats[KEY_SLOTS];  /* of those keys */
-    struct view first_key;       /* NULL data: none yet */
+    enum overlap overlap;  /* of the last series */
+    struct view first_key; /* NULL data: none yet */
     bool has_several_keys;
     unsigned key_mix;
 };
@@ -57,34 +54,11 @@ static bool may_join(struct call *call) {
     return may_run && !call_is_denied(call) && !call_finds_redirect(call);
 }
 
-/* Returns how often the series has written the key before. */
-static uint32_t note_written(struct candidates *candidates, struct view key) {
-    const uint64_t hash = hash64(key, 0);
-    const uint32_t tag = (uint32_t)(hash >> 32) + candidates->series_count;
-    const bool is_known = candidates->written[hash % KEY_SLOTS] == tag;
-    candidates->written[hash % KEY_SLOTS] = tag;
-    uint8_t *repeats = &candidates->repeats[hash % KEY_SLOTS];
-    *repeats = is_known ? (uint8_t)(*repeats + 1) : 0;
-    return *repeats;
-}
-
-/* A run on one key is as cheap as a single write. */
-static uint32_t repeats_max(const struct candidates *candidates, const struct call *call) {
-    return candidates->has_several_keys && call_is_repeatable_set(call) ? KEY_LINE_SETS_MAX : 0;
-}
-
 static void note_series(struct candidates *candidates, const struct call *call) {
     const enum overlap overlap = ordering_overlap_of(call);
-    const bool goes_on =
-        candidates->count > 0 && overlap != OVERLAP_NONE && overlap == candidates->overlap &&
-        (overlap != OVERLAP_WRITES || (call->command == candidates->calls[candidates->count - 1].command &&
-                                       note_written(candidates, call->arguments[1]) <= repeats_max(candidates, call)));
-    if (!goes_on) {
+    if (overlap == OVERLAP_NONE || overlap != candidates->overlap) {
         candidates->series_count++;
         candidates->overlap = overlap;
-    }
-    if (!goes_on && overlap == OVERLAP_WRITES) {
-        (void)note_written(candidates, call->arguments[1]);
     }
 }
 
@@ -129,8 +103,8 @@ static bool read_ahead(struct call *call, struct view *ahead) {
     return true;
 }
 
-/* Most pipelines are one series, and are not worth parsing twice. Returns false if the first two commands suggest that,
- * unless overlapping has just failed. */
+/* A pipeline of reads is one series, and is not worth parsing twice. Returns false if the first two commands suggest
+ * that, unless overlapping has just failed. */
 static bool find_candidates(const struct call *first, struct candidates *candidates) {
     const struct session *session = first->session;
     const uint64_t start = session->received_bytes - session->order.ahead.size;
@@ -167,7 +141,8 @@ void run_submit(struct front *front, struct pending *pending, const struct surve
     struct transaction_plan plan = transaction_plan(&(struct transaction_request){
         .key = arena_copy(turn->arena, survey->first),
         .payload = buffer_view(&encoded),
-        .atomicity = ATOMICITY_OPTIONAL,
+        .is_bulk = true,
+        .may_split = true,
         .uses_other_keys = survey->has_several_keys,
         .spans_slots = !survey->is_in_one_slot,
         .must_run_locally = survey->key_count == 0,

@@ -1,6 +1,5 @@
 #include "front/transactions/atomic_writes.h"
 
-#include "front/transactions/batches.h"
 #include "front/key_consistency.h"
 #include "front/notifications.h"
 #include "front/transactions/replies.h"
@@ -8,12 +7,15 @@
 
 /* A command with more keys waits until its session has nothing else in flight, instead of for each key. */
 enum { CHECKED_KEYS_MAX = 128 };
+/* With more keys, BUSY probably means that the locks do not fit into the coordinators' memory. */
+enum { MANY_LOCKS = 1024 };
 
 /* It is kept in the pending command's `extra`. The arguments are in `rest`, sized, as the client named them. */
 struct atomic_write {
     enum atomic_write_kind kind;
     enum key_mix key_mix;
     uint8_t database;
+    bool is_in_multi;
     bool skips_read; /* fewer than R copies may do */
     uint32_t key_count;
     uint32_t keys_left;
@@ -33,9 +35,19 @@ static size_t stride_of(enum atomic_write_kind kind) {
 
 /* ---- pieces ---- */
 
-/* No transaction can use both ordinary and linearizable keys. A DEL of both runs in parts, and an MSET is refused. */
+/* A transaction on linearizable keys cannot use keys of another region. A DEL of those runs in parts, and an MSET is
+ * refused. */
 static bool may_split(const struct atomic_write *write) {
-    return (write->key_mix & KEYS_LINEARIZABLE) == 0 || (write->key_mix == KEYS_MIXED && write->kind == ATOMIC_DEL);
+    return !write->is_in_multi &&
+           ((write->key_mix & KEYS_LINEARIZABLE) == 0 || (write->key_mix == KEYS_MIXED && write->kind == ATOMIC_DEL));
+}
+
+/* Whether a transaction has written nothing because it was too large, so that smaller ones could succeed. */
+static bool exceeds_limits(const struct result *result, size_t key_count) {
+    if (result->outcome != OUTCOME_REFUSED) {
+        return result->outcome == OUTCOME_BUSY && key_count > MANY_LOCKS;
+    }
+    return reason_is_limit(result->reason);
 }
 
 /* Without a read quorum, a key that seems absent may exist at another replica. DEL writes a tombstone only over a
@@ -73,7 +85,8 @@ static struct operation transaction_of(const struct atomic_write *write, const s
     const struct transaction_plan plan = transaction_plan(&(struct transaction_request){
         .key = arena_copy(arena, database_stored(write->database, keys[0], arena)),
         .payload = arena_copy(arena, buffer_view(&encoded)),
-        .atomicity = may_split(write) ? ATOMICITY_OPTIONAL : ATOMICITY_REQUIRED,
+        .is_bulk = true,
+        .may_split = may_split(write),
         .spans_slots = true,
         .may_be_throttled = true,
         .may_skip_read = write->skips_read,
@@ -139,7 +152,7 @@ static void take_piece(struct answer *answer) {
     const enum outcome outcome = answer->result->outcome;
     const bool is_transaction = write->piece_keys > 1;
     if (is_transaction && may_split(write) &&
-        (batch_exceeds_limits(answer->result, write->piece_keys) || answer->result->reason == REASON_MIXED_KEYS)) {
+        (exceeds_limits(answer->result, write->piece_keys) || answer->result->reason == REASON_MIXED_KEYS)) {
         write->piece_keys /= 2;
         return;
     }
@@ -232,6 +245,7 @@ bool atomic_write_run(struct call *call, enum atomic_write_kind kind) {
     *write = (struct atomic_write){.kind = kind,
                                    .key_mix = call_key_mix(call),
                                    .database = session->database,
+                                   .is_in_multi = session->batch != NULL,
                                    .skips_read = kind == ATOMIC_MSET,
                                    .key_count = key_count,
                                    .keys_left = key_count,

@@ -1,7 +1,8 @@
 /* MSET, DEL and UNLINK with several keys, as transactions of one command.
  *
  * Unlike EXEC, such a command does not stop its session: only later commands on the same keys wait for it. If it
- * exceeds a transaction's limits, it is written in smaller pieces, each of which is atomic. */
+ * exceeds a transaction's limits, it is written in smaller pieces, each of which is atomic. Inside MULTI it fails
+ * instead. */
 #ifndef GRAMME_FRONT_TRANSACTIONS_ATOMIC_WRITES_H
 #define GRAMME_FRONT_TRANSACTIONS_ATOMIC_WRITES_H
 

@@ -6,9 +6,6 @@
 #include "front/transactions/watched.h"
 #include "ring/database.h"
 
-/* With more keys, BUSY probably means that the locks do not fit into the coordinators' memory. */
-enum { MANY_LOCKS = 1024 };
-
 /* What is known about the segment's commands so far. */
 struct segment_survey {
     struct survey transaction;
@@ -27,15 +24,18 @@ size_t batch_read_queued(struct reader *commands, struct arena *arena, struct vi
     return count;
 }
 
-bool batch_exceeds_limits(const struct result *result, size_t key_count) {
-    if (result->outcome != OUTCOME_REFUSED) {
-        return result->outcome == OUTCOME_BUSY && key_count > MANY_LOCKS;
-    }
-    return reason_is_limit(result->reason);
-}
-
 /* ---- single commands ---- */
 
+static bool may_join(const struct command *command) {
+    return command_runs_script(command) || command_runs_on_copies(command) || command_blocks_on_keys(command);
+}
+
+/* For a command that may join the transaction. PING and its like can as well run in the session. */
+static bool needs_transaction(const struct command *command) {
+    return command->keys.first != 0 || command_counts_as_write(command);
+}
+
+/* For a command that may not join the transaction. */
 static bool is_barrier(const struct command *command) {
     const struct view name = view_of_string(command->parent != NULL ? command->parent : command->name);
     return (command->flags & (COMMAND_WRITE | COMMAND_READONLY)) != 0 || command->group == GROUP_SCRIPTING ||
@@ -55,68 +55,80 @@ static bool selects_database(const struct call *call, uint8_t *ret_database) {
     return true;
 }
 
-/* ---- segments ---- */
+/* ---- the layout ---- */
 
-/* Returns false for a barrier. */
-static bool survey_command(struct call *call, struct segment_survey *survey, struct segment *segment) {
-    const struct command *command = call->command;
-    uint8_t database = call->session->database;
-    bool runs_anywhere = command_runs_script(command) || command_runs_on_copies(command);
-    bool joins = runs_anywhere || command_blocks_on_keys(command) || selects_database(call, &database);
-    if (!joins && is_barrier(command)) {
-        return false;
-    }
-    survey->has_session_command = survey->has_session_command || !runs_anywhere;
-    /* A command that the user may no longer run goes to the session, which denies it and records that. */
-    joins = joins && !call_is_denied(call);
-    buffer_append_byte(&segment->places, joins ? PLACE_TRANSACTION : PLACE_SESSION);
-    if (joins) {
-        survey_add(&survey->transaction, call);
-        survey->has_select = survey->has_select || command->run == run_select;
-        call->session->database = database;
-    }
-    return true;
+static const struct command *first_of(const struct command *earlier, const struct command *later) {
+    return earlier != NULL ? earlier : later;
 }
 
-/* The session's database follows the segment's SELECTs meanwhile. */
-static void survey_segment(struct call *exec, struct segment_survey *survey, struct segment *segment) {
-    struct reader reader = reader_of(buffer_view(&exec->session->batch->commands));
+void batch_note_queued(const struct call *call) {
+    const struct command *command = call->command;
+    struct batch *batch = call->session->batch;
+    struct batch_layout *layout = &batch->layout;
+    const bool writes = command_counts_as_write(command);
+    layout->has_transaction = layout->has_transaction || call->session->watched_count > 0;
+    if (may_join(command)) {
+        if (needs_transaction(command)) {
+            const struct command *barrier = first_of(layout->before_reads, writes ? layout->before_writes : NULL);
+            layout->obstacle = first_of(layout->obstacle, barrier);
+            layout->has_transaction = true;
+        }
+    } else if (writes && command->keys.first != 0) {
+        /* GRAMME.PUT and its like commit on their own, so they must be the only command on keys. */
+        layout->obstacle = first_of(layout->obstacle, layout->has_transaction ? command : NULL);
+        layout->before_reads = first_of(layout->before_reads, command);
+        layout->has_transaction = true;
+    } else if (!is_barrier(command)) {
+        return;
+    } else if (!layout->has_transaction) {
+        layout->prefix_count = batch->count;
+    } else if ((command->flags & COMMAND_READONLY) != 0) {
+        layout->before_writes = first_of(layout->before_writes, command);
+    } else {
+        layout->before_reads = first_of(layout->before_reads, command);
+    }
+}
+
+/* ---- segments ---- */
+
+static enum command_place survey_command(struct call *call, struct segment_survey *survey) {
+    const struct command *command = call->command;
+    uint8_t database = call->session->database;
+    const bool selects = selects_database(call, &database);
+    survey->has_session_command =
+        survey->has_session_command || !(command_runs_script(command) || command_runs_on_copies(command));
+    /* A command that the user may no longer run goes to the session, which denies it and records that. */
+    if (!(selects || may_join(command)) || call_is_denied(call)) {
+        return PLACE_SESSION;
+    }
+    survey_add(&survey->transaction, call);
+    survey->has_select = survey->has_select || selects;
+    call->session->database = database;
+    return selects ? PLACE_BOTH : PLACE_TRANSACTION;
+}
+
+/* Surveys all remaining commands. The session's database follows their SELECTs meanwhile. */
+static void survey_segment(struct call *exec, struct segment_survey *survey, struct batch *batch) {
     struct call call = *exec;
-    buffer_clear(&segment->places);
-    for (bool goes_on = true; goes_on && reader_left(&reader) > 0;) {
+    bool is_past_barrier = false;
+    for (struct reader reader = reader_of(buffer_view(&batch->commands)); reader_left(&reader) > 0;) {
         struct view *arguments;
         call.count = batch_read_queued(&reader, exec->turn->arena, &arguments);
         call.arguments = arguments;
         call.command = command_named(exec->front, arguments, call.count);
-        goes_on = survey_command(&call, survey, segment);
-        if (!goes_on && buffer_size(&segment->places) == 0) {
-            buffer_append_byte(&segment->places, PLACE_SESSION);
-        }
+        is_past_barrier = is_past_barrier || call.command == batch->layout.before_reads;
+        buffer_append_byte(&batch->segment.places,
+                           (uint8_t)(is_past_barrier ? PLACE_SESSION : survey_command(&call, survey)));
     }
-    segment->database = exec->session->database;
+    batch->segment.database = exec->session->database;
     exec->session->database = survey->transaction.first_database;
 }
 
-const struct command *batch_barrier_before_write(struct call *exec) {
-    const struct command *barrier = NULL;
-    for (struct reader reader = reader_of(buffer_view(&exec->session->batch->commands)); reader_left(&reader) > 0;) {
-        struct view *arguments;
-        const size_t count = batch_read_queued(&reader, exec->turn->arena, &arguments);
-        const struct command *command = command_named(exec->front, arguments, count);
-        const bool joins =
-            command_runs_script(command) || command_runs_on_copies(command) || command_blocks_on_keys(command);
-        if (barrier != NULL && joins && command_counts_as_write(command)) {
-            return barrier;
-        }
-        barrier = barrier == NULL && !joins && is_barrier(command) ? command : barrier;
-    }
-    return NULL;
-}
-
-void segment_run_one_by_one(struct segment *segment) {
-    size_t count = buffer_size(&segment->places);
-    if (count > 0) {
-        memset(segment->places.data + segment->places.begin, PLACE_SESSION, count);
+/* Leaves the next commands to the session. */
+static void place_in_session(struct segment *segment, size_t count) {
+    buffer_clear(&segment->places);
+    for (size_t i = 0; i < count; i++) {
+        buffer_append_byte(&segment->places, PLACE_SESSION);
     }
 }
 
@@ -129,12 +141,9 @@ static bool looks_like_transaction(const struct segment_survey *segment) {
            (survey->is_in_one_slot || !survey->only_sets_and_reads);
 }
 
-static enum atomicity atomicity_of(const struct session *session, const struct segment_survey *segment) {
-    if (session->watched_count > 0 || segment->transaction.has_linearizable_key) {
-        return ATOMICITY_REQUIRED;
-    }
-    return looks_like_transaction(segment) && segment->transaction.key_count <= SHORT_KEYS_MAX ? ATOMICITY_PREFERRED
-                                                                                               : ATOMICITY_OPTIONAL;
+static bool is_pipeline(const struct session *session, const struct segment_survey *segment) {
+    return session->watched_count == 0 && !segment->transaction.has_linearizable_key &&
+           (!looks_like_transaction(segment) || segment->transaction.key_count > SHORT_KEYS_MAX);
 }
 
 /* The plan's operation borrows from `encoded`. */
@@ -145,20 +154,19 @@ static struct transaction_plan plan_transaction(struct call *exec, const struct 
     struct script_message message = survey_message(survey, exec->front, SCRIPT_BATCH, session->protocol);
     message.watched = watched_keys(session, exec->turn->arena, &message.watched_count);
     script_message_encode(encoded, &message);
-    const enum atomicity atomicity = atomicity_of(session, segment);
+    const bool is_bulk = is_pipeline(session, segment);
     const bool has_keys = survey->key_count > 0 || message.watched_count > 0;
     const struct view first = survey->key_count == 0 && has_keys ? message.watched[0].key : survey->first;
     struct transaction_request request = {
         /* The batch may end before the operation is submitted, so the key is copied. */
         .key = arena_copy(exec->turn->arena, first),
         .payload = buffer_view(encoded),
-        .atomicity = atomicity,
+        .is_bulk = is_bulk,
         .uses_other_keys = survey->has_several_keys,
         .spans_slots = !survey->is_in_one_slot,
         .must_run_locally = segment->has_select || !has_keys,
         .may_be_throttled = message.watched_count == 0 && !survey->has_script,
-        .has_few_keys = atomicity == ATOMICITY_OPTIONAL && looks_like_transaction(segment) &&
-                        survey_has_few_keys(survey, exec->turn),
+        .has_few_keys = is_bulk && looks_like_transaction(segment) && survey_has_few_keys(survey, exec->turn),
         .is_read_only = !session->batch->has_writes,
         .may_skip_read = survey->may_skip_read && message.watched_count == 0,
     };
@@ -182,20 +190,22 @@ static void plan_segment(struct call *exec, const struct segment_survey *surveye
     if (plan->has_transaction) {
         plan->transaction = plan_transaction(exec, surveyed, &plan->encoded);
     } else {
-        segment_run_one_by_one(segment);
-        segment->database = session->database;
+        place_in_session(segment, buffer_size(&segment->places));
     }
-    segment->may_fall_back = plan->transaction.may_split;
-    segment->key_count = survey->key_count;
-    segment->reads_several_keys = survey->reads_several_keys;
     segment->is_whole_batch = !batch->is_running && survey->command_count == batch->count;
 }
 
 bool batch_plan(struct call *exec, struct batch_plan *ret_plan) {
+    struct batch *batch = exec->session->batch;
+    *ret_plan = (struct batch_plan){0};
+    if (!batch->is_running && batch->layout.prefix_count > 0) {
+        place_in_session(&batch->segment, batch->layout.prefix_count);
+        return true;
+    }
     struct segment_survey segment = {.transaction = survey_begin(exec->session->database)};
     struct survey *survey = &segment.transaction;
-    *ret_plan = (struct batch_plan){0};
-    survey_segment(exec, &segment, &exec->session->batch->segment);
+    buffer_clear(&batch->segment.places);
+    survey_segment(exec, &segment, batch);
     bool has_texts = survey->unknown_count == 0 || lookup_texts(exec, survey->unknown, survey->unknown_count);
     if (has_texts) {
         plan_segment(exec, &segment, ret_plan);

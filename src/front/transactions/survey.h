@@ -44,7 +44,7 @@ bool survey_has_few_keys(const struct survey *survey, const struct turn *turn);
 struct script_message survey_message(const struct survey *survey, const struct front *front, enum script_kind kind,
                                      int protocol);
 
-/* Whether it is a plain SET of ordinary keys, which may overlap with another one of its key, and may be repeated. */
+/* Whether it is a plain SET of ordinary keys, which may be repeated. */
 bool call_is_repeatable_set(const struct call *call);
 /* Whether the command would run on its own even if fewer than R copies can be read (coordinator/read.c). */
 bool call_may_skip_read(const struct call *call);

@@ -11,8 +11,7 @@ static enum transaction_route route_of(const struct transaction_request *request
     if (request->must_run_locally) {
         return TRANSACTION_LOCAL;
     }
-    const bool is_bulk =
-        request->atomicity == ATOMICITY_OPTIONAL && !(request->may_be_throttled && request->has_few_keys);
+    const bool is_bulk = request->is_bulk && !(request->may_be_throttled && request->has_few_keys);
     if (request->spans_slots || is_bulk) {
         return request->may_be_throttled ? TRANSACTION_THROTTLED : TRANSACTION_LOCAL;
     }
@@ -22,8 +21,7 @@ static enum transaction_route route_of(const struct transaction_request *request
 struct transaction_plan transaction_plan(const struct transaction_request *request) {
     ENSURE(request->is_recipe ? request->must_run_locally : !request->if_absent); /* a recipe is never sent */
     const enum transaction_route route = route_of(request);
-    const bool may_split = request->atomicity == ATOMICITY_OPTIONAL ||
-                           (request->atomicity == ATOMICITY_PREFERRED && is_oversized(request));
+    ENSURE(request->is_bulk || !request->may_split);
     ENSURE(route != TRANSACTION_FORWARDED || !is_oversized(request));
 
     const bool is_local = route != TRANSACTION_FORWARDED;
@@ -35,12 +33,12 @@ struct transaction_plan transaction_plan(const struct transaction_request *reque
         .kind = request->is_recipe ? OPERATION_STORE : OPERATION_PROGRAM,
         .flags = flags,
         .transaction = {.on_keys = is_local || request->uses_other_keys,
-                        .in_steps = is_local && !may_split,
-                        .may_fall_back = is_local && may_split,
+                        .in_steps = is_local && !request->may_split,
+                        .may_fall_back = is_local && request->may_split,
                         .is_throttled = route == TRANSACTION_THROTTLED},
-        .write_quorum = may_split && request->is_read_only ? 1 : 0,
+        .write_quorum = request->is_bulk && request->is_read_only ? 1 : 0,
         .key = request->key,
         .value = request->payload,
     };
-    return (struct transaction_plan){.route = route, .may_split = may_split, .operation = operation};
+    return (struct transaction_plan){.route = route, .operation = operation};
 }

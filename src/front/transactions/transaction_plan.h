@@ -14,17 +14,11 @@
 #include "ring/slot.h"
 #include "wire/operation.h"
 
-/* What happens to a transaction that exceeds a limit. */
-enum atomicity {
-    ATOMICITY_REQUIRED,  /* it fails */
-    ATOMICITY_PREFERRED, /* it fails, unless its payload is too long for a message: then it counts as OPTIONAL */
-    ATOMICITY_OPTIONAL,  /* the caller runs it in parts: a pipeline in MULTI, or an MSET or DEL */
-};
-
 struct transaction_request {
     struct view key;     /* the stored name of its first key */
     struct view payload; /* an encoded script message (wire/script_message.h), or a recipe (types/recipe.h) */
-    enum atomicity atomicity;
+    bool is_bulk;        /* a pipeline, with or without MULTI, or an MSET or DEL: it may have very many keys */
+    bool may_split; /* if it exceeds a limit, the caller runs it in parts. Only with `is_bulk`, and never for EXEC */
     bool is_recipe;
     bool if_absent;        /* a recipe that must not replace an existing key */
     bool uses_other_keys;  /* besides `key` */
@@ -45,7 +39,6 @@ enum transaction_route {
 
 struct transaction_plan {
     enum transaction_route route;
-    bool may_split;             /* if it exceeds a limit, the caller runs it in parts */
     struct operation operation; /* borrows the request's key and payload */
 };
 

@@ -242,8 +242,8 @@ static const struct description network[] = {
     {"ordering",
      .text =
          "How closely the [order of commands](../guarantees.md#like-one-redis-server) follows one Redis server. `bulk` "
-         "lets the writes of a bulk load overlap, and lets other commands pass a blocked client. `strict` allows "
-         "neither, and is slower. With `per-key`, only commands on the same key keep their order, and reads never "
+         "lets other commands pass a blocked client. `strict` does not, and makes blocking pops slower. "
+         "With `per-key`, only commands on the same key keep their order, and reads never "
          "wait for a commit. Give all nodes the same value."},
     {"notify-keyspace-events",
      .text = "Which [keyspace notifications](../guide/notifications.md) are published. Give all nodes the same value. "

@@ -28,7 +28,7 @@ static const struct {
     {"acl_access_denied_cmd", NULL, "Commands denied because the user may not run them"},
     {"acl_access_denied_key", NULL, "Commands denied because the user may not access a key"},
     {"acl_access_denied_channel", NULL, "Commands denied because the user may not access a channel"},
-    {"gramme_transactions_unisolated", NULL, "Transactions and reads of several keys that ran without isolation"},
+    {"gramme_transactions_unisolated", NULL, "Reads of several keys that ran without isolation"},
     {"gramme_pipeline_runs", NULL, "Stretches of pipelined commands that ran as one transaction"},
     {"gramme_repeated_reads", NULL, "Reads that were repeated in a transaction because a write came in between"},
     {"gramme_dynamodb_requests", NULL, "Requests to the DynamoDB API"},

@@ -125,13 +125,15 @@ def test_one_command_of_a_transaction_cannot_read_without_end():
         assert connection.command("PFMERGE", "merged", *["log"] * 4000) == "OK"
 
 
-def test_a_reading_transaction_falls_back_when_one_command_reaches_a_limit():
+def test_a_command_that_reaches_a_limit_does_not_split_its_transaction():
     with capped_node() as (node, connection):
         connection.command("PFADD", "log", "element")
         for words in ["MULTI"], ["PFCOUNT", *["log"] * 30_000], ["GET", "absent"]:
             connection.command(*words)
-        assert connection.command("EXEC") == [1, None]
-        assert node.info()["gramme_transactions_unisolated"] == "1"
+        connection.send(encode("EXEC"))
+        count, absent = connection.read_reply(errors_raise=False)
+        assert "use fewer keys" in str(count) and absent is None, count
+        assert node.info()["gramme_transactions_unisolated"] == "0"
 
 
 if __name__ == "__main__":

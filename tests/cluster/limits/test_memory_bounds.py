@@ -95,7 +95,9 @@ def test_a_script_that_locks_most_of_the_data():
         for key in keys:
             client.command("SETRANGE", key, MIB, "x")
         expect_refusal(client, "needs more memory", ["EVAL", "return 1", len(keys), *keys])
-        assert pipeline(client, [["MULTI"], *[["STRLEN", key] for key in keys], ["EXEC"]])[-1] == [MIB + 1] * len(keys)
+        lengths = [["STRLEN", key] for key in keys]
+        assert "needs more memory" in str(pipeline(client, [["MULTI"], *lengths, ["EXEC"]])[-1])
+        assert pipeline(client, lengths) == [MIB + 1] * len(keys)
 
 
 def test_a_command_that_reads_many_large_values_from_other_nodes():

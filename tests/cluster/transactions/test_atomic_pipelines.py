@@ -1,5 +1,5 @@
-"""MSET, DEL of several keys and pipelines in MULTI are transactions, at any size and under contention, and stay
-available wherever a plain SET is."""
+"""MSET, DEL of several keys and pipelines in MULTI are transactions, also large ones and under contention, and
+stay available wherever a plain SET is."""
 
 import random
 import sys
@@ -77,6 +77,19 @@ def test_isolation_under_contention_and_at_size():
         check_crowd_of_long_pipelines(cluster)
         check_order_within_a_connection(cluster)
         check_sizes(cluster)
+
+
+def test_a_block_that_exceeds_a_limit_writes_nothing():
+    keys = [f"key:{number}" for number in range(3000)]
+    with Cluster(settings={"storage": "memory", "script-memory-limit": "1mb"}) as cluster, \
+            cluster.nodes[0].connect() as client:
+        for commands in [["SET", key, "v"] for key in keys], [["INCR", key] for key in keys], [mset(keys, "v")]:
+            client.send(b"".join(encode(*words) for words in [["MULTI"], *commands, ["EXEC"]]))
+            reply = [client.read_reply(errors_raise=False) for _ in range(len(commands) + 2)][-1]
+            assert "script-memory-limit" in str(reply), str(reply)[:200]
+            assert client.command("DBSIZE") == 0
+        assert replies(cluster.nodes[0], [encode("SET", key, "v") for key in keys]) == ["OK"] * len(keys)
+        assert client.command("DEL", *keys) == len(keys)
 
 
 def test_writes_need_no_read_quorum():

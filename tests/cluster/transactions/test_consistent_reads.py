@@ -5,7 +5,7 @@ import contextlib
 import sys
 import threading
 
-from harness import Cluster, encode, run_tests_on
+from harness import Cluster, ReplyError, encode, run_tests_on
 
 PADDING = "x" * 200  # 800 elements of this size make a collection with a tree of several levels
 
@@ -90,15 +90,18 @@ def test_collections_small_and_large(cluster):
                   lambda replies: sorted(replies[0] + replies[1]), rounds=20)
 
 
-def test_a_pipeline_past_the_limits_still_runs_and_is_counted(cluster):
+def test_a_block_of_reads_past_the_limits_fails(cluster):
     with cluster.nodes[2].connect() as client:
         for key in "long:a", "long:b":
             client.command("SET", key, b"v" * 2**20)
         assert cluster.nodes[2].info()["gramme_transactions_unisolated"] == "0"
         assert transaction(client, [["GET", "long:a"], ["GET", "long:b"]] * 10) == [b"v" * 2**20] * 20
         assert cluster.nodes[2].info()["gramme_transactions_unisolated"] == "0"
-        assert transaction(client, [["GET", "long:a"], ["GET", "long:b"]] * 35) == [b"v" * 2**20] * 70
-        assert cluster.nodes[2].info()["gramme_transactions_unisolated"] == "1"
+        try:
+            transaction(client, [["GET", "long:a"], ["GET", "long:b"]] * 35)
+            raise AssertionError("EXEC returned more than 64 MiB")
+        except ReplyError as error:
+            assert "the reply would be longer" in str(error), error
         assert client.command("PING") == "PONG"
 
 

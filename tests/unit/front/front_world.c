@@ -351,11 +351,6 @@ static void port_submit_inside(void *self, const struct operation *operation, ui
 
 static void port_submit(void *self, const struct operation *operation, uint64_t token) {
     struct world *world = self;
-    if (world->refuses_pipelines && operation_transaction(operation).may_fall_back) {
-        const struct result refusal = {.outcome = OUTCOME_REFUSED, .reason = REASON_LIMIT, .detail = VIEW("ERR limit")};
-        front_complete(world->front, token, &refusal, world->now, world->wall, &world->arena);
-        return;
-    }
     world->submitted++;
     world->last = *operation;
     if (!world->holds || operation->kind == OPERATION_PUBLISH) {

@@ -32,7 +32,6 @@ struct world {
     struct front *inner; /* runs the commands of transactions */
     struct session *inner_session;
     bool fakes_transactions; /* they get `script_reply` instead */
-    bool refuses_pipelines;  /* as too large for one transaction, so their commands run one by one */
     bool has_watched_change;
     struct arena arena;
     struct rng rng;

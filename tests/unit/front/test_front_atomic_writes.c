@@ -95,24 +95,34 @@ static void a_deletion_without_a_read_quorum_writes_every_tombstone(void **state
     expect(world, ":2\r\n");
 }
 
-static void a_barrier_splits_a_batch_and_other_commands_do_not(void **state) {
+static void commands_on_keys_are_one_transaction_around_other_commands(void **state) {
     struct world *world = *state;
-    world_send(world, "MULTI\r\nINCR a\r\nCLIENT GETNAME\r\nBLPOP b 0\r\nDBSIZE\r\nINCR c\r\nINCR d\r\nEXEC\r\n");
+    world_send(world, "MULTI\r\nINCR a\r\nCLIENT GETNAME\r\nBLPOP b 0\r\nDBSIZE\r\nGET c\r\nEXEC\r\n");
     (void)world_take(world);
-    assert_held(world, 0, "INCR a;BLPOP b 0;");
-    succeed(world, "*2\r\n:1\r\n*-1\r\n");
+    assert_held(world, 0, "INCR a;BLPOP b 0;GET c;");
+    succeed(world, "*3\r\n:1\r\n*-1\r\n$1\r\nc\r\n");
     world_resume(world);
     world_release(world, 0);
     world_resume(world);
-    assert_held(world, 0, "INCR c;INCR d;");
-    fail_first(world, OUTCOME_REFUSED, "ERR no");
-    world_resume(world);
-    expect(world, "*6\r\n:1\r\n$-1\r\n*-1\r\n:0\r\n-ERR no\r\n-ERR no\r\n");
+    expect(world, "*5\r\n:1\r\n$-1\r\n*-1\r\n:0\r\n$1\r\nc\r\n");
+}
+
+static void a_batch_past_a_limit_fails(void **state) {
+    struct world *world = *state;
+    const char *const batches[] = {"MULTI\r\nSET a 1\r\nSET b 1\r\nEXEC\r\n", "MULTI\r\nMSET a 1 b 1\r\nEXEC\r\n"};
+    for (size_t i = 0; i < sizeof(batches) / sizeof(batches[0]); i++) {
+        world_send(world, batches[i]);
+        world_resume(world);
+        exceed_limit(world);
+        world_resume(world);
+        assert_int_equal(world->held_count, 0);
+        assert_int_equal(view_count(world_take(world), LIMIT_ERROR_TRANSACTION_MEMORY), 1);
+    }
 }
 
 static void a_failed_segment_still_selects_its_database(void **state) {
     struct world *world = *state;
-    world_send(world, "MULTI\r\nDBSIZE\r\nSELECT 1\r\nSET a 1\r\nDBSIZE\r\nDEL b\r\nEXEC\r\n");
+    world_send(world, "MULTI\r\nDBSIZE\r\nSELECT 1\r\nSET a 1\r\nDBSIZE\r\nEXEC\r\nDEL b\r\n");
     world_resume(world);
     world_release(world, 0);
     world_resume(world);
@@ -134,7 +144,8 @@ int main(void) {
         TEST(only_commands_on_the_same_keys_wait_behind_an_mset),
         TEST(a_command_past_a_limit_is_written_in_pieces),
         TEST(a_deletion_without_a_read_quorum_writes_every_tombstone),
-        TEST(a_barrier_splits_a_batch_and_other_commands_do_not),
+        TEST(commands_on_keys_are_one_transaction_around_other_commands),
+        TEST(a_batch_past_a_limit_fails),
         TEST(a_failed_segment_still_selects_its_database),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -530,11 +530,9 @@ static void test_keys_of_many(void **state) {
 static void test_waiting_in_a_batch(void **state) {
     struct world *world = *state;
     world->holds = true;
-    world->refuses_pipelines = true;
     world_send(world, "MULTI\r\nSET b 1\r\nSET a 1\r\nGET a\r\nSET a 2\r\nEXEC\r\nGET a\r\n");
     world_resume(world);
-    world_release(world, 0);
-    for (int i = 0; i < 4; i++) {
+    for (int i = 0; i < 2; i++) {
         assert_int_equal(world->held_count, 1);
         world_release(world, 0);
         world_resume(world);
@@ -628,7 +626,7 @@ static void test_multi_in_flight(void **state) {
                   "*2\r\n$-1\r\n$-1\r\n$4\r\nlast\r\n");
 }
 
-/* A batch larger than what may be in flight runs piece by piece. */
+/* A batch larger than what may be in flight is still one operation. */
 static void test_long_multi(void **state) {
     struct world *world = *state;
     world_send(world, "MULTI\r\n");
@@ -637,10 +635,9 @@ static void test_long_multi(void **state) {
     }
     (void)world_take(world);
     world->holds = true;
-    world->refuses_pipelines = true;
     world_send(world, "EXEC\r\nPING\r\n");
     world_resume(world);
-    assert_int_equal(world->held_count, 64);
+    assert_int_equal(world->held_count, 1);
     assert_false(session_is_idle(world->session));
     while (world->held_count > 0) {
         world_release(world, 0);

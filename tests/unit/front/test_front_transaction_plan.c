@@ -28,8 +28,8 @@ static uint32_t options_of(const struct operation *operation) {
 #define LONGEST      .payload = {.size = LIMIT_VALUE_BYTES}
 #define OVERSIZED    .payload = {.size = LIMIT_VALUE_BYTES + 1}
 #define ACROSS_SLOTS .uses_other_keys = true, .spans_slots = true
-#define SHORT_EXEC   .atomicity = ATOMICITY_PREFERRED
-#define PIPELINE     .atomicity = ATOMICITY_OPTIONAL
+#define LONG_EXEC    .is_bulk = true
+#define PIPELINE     .is_bulk = true, .may_split = true
 #define NO_SCRIPTS   .may_be_throttled = true
 #define RESTORE      .is_recipe = true, .must_run_locally = true
 
@@ -38,42 +38,33 @@ static const struct example {
     struct transaction_request request;
     enum transaction_route route;
     uint32_t flags;
-    bool may_split;
     uint8_t write_quorum;
 } examples[] = {
-    {"one key", {.atomicity = ATOMICITY_REQUIRED}, TRANSACTION_FORWARDED, ONE_KEY, false, 0},
-    {"one slot", {.uses_other_keys = true}, TRANSACTION_FORWARDED, KEYS, false, 0},
-    {"several slots", {ACROSS_SLOTS}, TRANSACTION_LOCAL, STEPS, false, 0},
-    {"a transfer", {.must_run_locally = true}, TRANSACTION_LOCAL, STEPS, false, 0},
-    {"allow-oom", {.allows_oom = true}, TRANSACTION_FORWARDED, ONE_KEY | OPERATION_ALLOWS_OOM, false, 0},
-    {"oversized, with WATCH", {OVERSIZED, .is_read_only = true}, TRANSACTION_LOCAL, STEPS, false, 0},
+    {"one key", {}, TRANSACTION_FORWARDED, ONE_KEY, 0},
+    {"one slot", {.uses_other_keys = true}, TRANSACTION_FORWARDED, KEYS, 0},
+    {"several slots", {ACROSS_SLOTS}, TRANSACTION_LOCAL, STEPS, 0},
+    {"a transfer", {.must_run_locally = true}, TRANSACTION_LOCAL, STEPS, 0},
+    {"allow-oom", {.allows_oom = true}, TRANSACTION_FORWARDED, ONE_KEY | OPERATION_ALLOWS_OOM, 0},
+    {"oversized, with WATCH", {OVERSIZED, .is_read_only = true}, TRANSACTION_LOCAL, STEPS, 0},
 
-    {"RESTORE", {RESTORE, .if_absent = true}, TRANSACTION_LOCAL, STEPS | OPERATION_IF_ABSENT, false, 0},
-    {"RESTORE REPLACE", {RESTORE, OVERSIZED}, TRANSACTION_LOCAL, STEPS, false, 0},
+    {"RESTORE", {RESTORE, .if_absent = true}, TRANSACTION_LOCAL, STEPS | OPERATION_IF_ABSENT, 0},
+    {"RESTORE REPLACE", {RESTORE, OVERSIZED}, TRANSACTION_LOCAL, STEPS, 0},
 
-    {"EXEC", {SHORT_EXEC, NO_SCRIPTS, LONGEST}, TRANSACTION_FORWARDED, ONE_KEY, false, 0},
-    {"EXEC of reads", {SHORT_EXEC, NO_SCRIPTS, .is_read_only = true}, TRANSACTION_FORWARDED, ONE_KEY, false, 0},
-    {"EXEC across slots", {SHORT_EXEC, NO_SCRIPTS, ACROSS_SLOTS}, TRANSACTION_THROTTLED, STEPS, false, 0},
-    {"EXEC of scripts", {SHORT_EXEC, ACROSS_SLOTS}, TRANSACTION_LOCAL, STEPS, false, 0},
-    {"oversized EXEC", {SHORT_EXEC, NO_SCRIPTS, OVERSIZED}, TRANSACTION_LOCAL, SPLITS, true, 0},
-    {"oversized across slots",
-     {SHORT_EXEC, NO_SCRIPTS, ACROSS_SLOTS, OVERSIZED},
-     TRANSACTION_THROTTLED,
-     SPLITS,
-     true,
-     0},
+    {"EXEC", {NO_SCRIPTS, LONGEST}, TRANSACTION_FORWARDED, ONE_KEY, 0},
+    {"EXEC of reads", {NO_SCRIPTS, .is_read_only = true}, TRANSACTION_FORWARDED, ONE_KEY, 0},
+    {"EXEC across slots", {NO_SCRIPTS, ACROSS_SLOTS}, TRANSACTION_THROTTLED, STEPS, 0},
+    {"EXEC of scripts", {ACROSS_SLOTS}, TRANSACTION_LOCAL, STEPS, 0},
+    {"oversized EXEC", {NO_SCRIPTS, OVERSIZED}, TRANSACTION_LOCAL, STEPS, 0},
+    {"oversized across slots", {NO_SCRIPTS, ACROSS_SLOTS, OVERSIZED}, TRANSACTION_THROTTLED, STEPS, 0},
+    {"long EXEC", {LONG_EXEC, NO_SCRIPTS}, TRANSACTION_THROTTLED, STEPS, 0},
+    {"long EXEC of reads", {LONG_EXEC, NO_SCRIPTS, .is_read_only = true}, TRANSACTION_THROTTLED, STEPS, 1},
 
-    {"pipeline or DEL", {PIPELINE, NO_SCRIPTS}, TRANSACTION_THROTTLED, SPLITS, true, 0},
-    {"pipeline of reads", {PIPELINE, NO_SCRIPTS, .is_read_only = true}, TRANSACTION_THROTTLED, SPLITS, true, 1},
-    {"pipeline with SELECT", {PIPELINE, NO_SCRIPTS, .must_run_locally = true}, TRANSACTION_LOCAL, SPLITS, true, 0},
-    {"pipeline on few keys", {PIPELINE, NO_SCRIPTS, .has_few_keys = true}, TRANSACTION_FORWARDED, ONE_KEY, true, 0},
-    {"pipeline of scripts", {PIPELINE, .has_few_keys = true}, TRANSACTION_LOCAL, SPLITS, true, 0},
-    {"MSET",
-     {PIPELINE, NO_SCRIPTS, .may_skip_read = true},
-     TRANSACTION_THROTTLED,
-     SPLITS | OPERATION_MAY_SKIP_READ,
-     true,
-     0},
+    {"pipeline or DEL", {PIPELINE, NO_SCRIPTS}, TRANSACTION_THROTTLED, SPLITS, 0},
+    {"pipeline of reads", {PIPELINE, NO_SCRIPTS, .is_read_only = true}, TRANSACTION_THROTTLED, SPLITS, 1},
+    {"pipeline with SELECT", {PIPELINE, NO_SCRIPTS, .must_run_locally = true}, TRANSACTION_LOCAL, SPLITS, 0},
+    {"pipeline on few keys", {PIPELINE, NO_SCRIPTS, .has_few_keys = true}, TRANSACTION_FORWARDED, ONE_KEY, 0},
+    {"pipeline of scripts", {PIPELINE, .has_few_keys = true}, TRANSACTION_LOCAL, SPLITS, 0},
+    {"MSET", {PIPELINE, NO_SCRIPTS, .may_skip_read = true}, TRANSACTION_THROTTLED, SPLITS | OPERATION_MAY_SKIP_READ, 0},
 };
 
 static void test_examples(void **state) {
@@ -84,9 +75,9 @@ static void test_examples(void **state) {
         request.key = VIEW("key");
         const struct transaction_plan plan = transaction_plan(&request);
         if (plan.route != example->route || options_of(&plan.operation) != example->flags ||
-            plan.may_split != example->may_split || plan.operation.write_quorum != example->write_quorum) {
-            fail_msg("%s: route %d, flags %#x, may_split %d, write quorum %d", example->name, (int)plan.route,
-                     options_of(&plan.operation), plan.may_split, plan.operation.write_quorum);
+            plan.operation.write_quorum != example->write_quorum) {
+            fail_msg("%s: route %d, flags %#x, write quorum %d", example->name, (int)plan.route,
+                     options_of(&plan.operation), plan.operation.write_quorum);
         }
         assert_int_equal(plan.operation.kind, request.is_recipe ? OPERATION_STORE : OPERATION_PROGRAM);
         assert_true(view_equal(plan.operation.key, request.key));

@@ -1,7 +1,6 @@
 #include "transactions/execution/execution.h"
 
 #include "consensus/expiry_time.h"
-#include "coordinator/consistency.h"
 #include "coordinator/long_reads.h"
 #include "coordinator/no_ops.h"
 #include "queues/woken_clients.h"
@@ -253,12 +252,6 @@ struct result execution_apply_to_key(struct execution *execution, const struct o
     const struct execution_job *job = &execution->run.job;
     struct execution_key *key = execution_lock_key(execution, operation->key);
     uint64_t seed = rng_next(&execution->run.rng);
-    struct operation persist;
-    if (consistency_persist_needs_ttl(execution->shard, operation)) {
-        persist = *operation;
-        persist.ttl_conditions |= TTL_IF_SOME;
-        operation = &persist;
-    }
     if (key != NULL && key->temporary != NULL) {
         temporary_prepare_for(execution, key, operation);
         key = execution_goes_on(execution) ? key : NULL;

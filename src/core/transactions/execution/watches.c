@@ -48,10 +48,7 @@ static bool may_have_come_and_gone(const struct shard *shard, const struct execu
 }
 
 static bool has_changed(struct execution *execution, struct execution_key *key, const struct watched_key *watched) {
-    /* The client's node has chosen one of the prints (front/commands/watching.c). The usual one comes first. */
-    if (object_summed_print(&key->copy.object, execution->run.job.wall) != watched->print &&
-        object_exact_print(&key->copy.object, execution->run.job.wall) != watched->print &&
-        object_print(&key->copy.object, execution->run.job.wall) != watched->print) {
+    if (object_exact_print(&key->copy.object, execution->run.job.wall) != watched->print) {
         return true;
     }
     if (watched->print == 0) {
