@@ -139,6 +139,10 @@ static void a_new_cluster_is_ready_and_reports_nothing(void **state) {
     peer_is(rig, 'B', REPLICA_LOST); /* B and C were wiped once before they had any data; this node has kept all */
     connect_peer(rig, 'C', 0);
     peer_is(rig, 'C', REPLICA_LOST);
+    assert_int_equal(shard_health(rig->shard).readiness, READINESS_COMPARING); /* it cannot vote yet */
+    peer_is_equal(rig, 'B');
+    peer_is_equal(rig, 'C');
+    pass_ms(rig, A_WHILE_MS);
     assert_int_equal(shard_health(rig->shard).readiness, READINESS_READY);
     assert_false(data_loss_is_open(rig->shard));
     rig_free(rig);
