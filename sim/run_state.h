@@ -26,6 +26,7 @@ struct run {
     struct cluster cluster;
     struct history history;
     struct account account;
+    struct instant cut_off_at[SIM_NODES_MOST]; /* when a cluster-wide change last went ahead without the node */
     struct element_account elements;
     struct nemesis nemesis;
     struct workload workload;

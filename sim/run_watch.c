@@ -324,6 +324,9 @@ static void watch(void *watcher, struct sim_shard *shard, const struct trace_rec
     if (record->kind == TRACE_STORED || record->kind == TRACE_STAMPED || record->kind == TRACE_EXPIRY_SET) {
         note_stamps(run, record);
     }
+    if (record->kind == TRACE_CUT_OFF) {
+        run->cut_off_at[record->peer.value] = run->world.now;
+    }
     if (record->key.size > 0 && !is_followed(run, record->key)) {
         element_account_watch(&run->elements, node, record);
         return;
@@ -550,7 +553,9 @@ static void flushed(void *self, const struct op_record *flush) {
     struct floors least = run->account.floor;
     for (uint32_t index = 0; index < run->cluster.node_count; index++) {
         const struct node *node = &run->cluster.nodes[index];
-        for (uint32_t shard = 0; node->is_up && shard < node->shard_count; shard++) {
+        /* The clients of a member that the flush has left out must not see flushed values either. */
+        const bool was_absent = run->cut_off_at[index].ns >= flush->start.ns;
+        for (uint32_t shard = 0; node->is_up && !was_absent && shard < node->shard_count; shard++) {
             struct floors floor = node->shards[shard].shard->floor.of;
             for (uint32_t database = 0; database < DATABASE_COUNT; database++) {
                 bool is_less = floor.of[database].value < least.of[database].value;

@@ -211,7 +211,7 @@ static void repair_all(struct machines *machines) {
     pass_s(machines, SETTLING_S);
 }
 
-/* The first table of a cluster creates a keyspace, and so needs every member. */
+/* The first table creates a keyspace, which fails while a member is reachable but cannot store it. */
 static void await_table(struct machines *machines) {
     for (const struct machine *machine = machines->of; machine < machines->of + machines->count; machine++) {
         for (uint32_t waited_s = 0; waited_s < GRACE_S && !machine->probe.has_table; waited_s++) {

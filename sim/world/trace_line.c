@@ -33,6 +33,7 @@ static const char *const kind_texts[] = {
     [TRACE_LEFT] = "holds nothing of a partition any more",
     [TRACE_MEMBERSHIP] = "adopts another version of the membership log",
     [TRACE_KEYSPACES] = "goes by later keyspaces",
+    [TRACE_CUT_OFF] = "leaves a member out of a cluster-wide change",
     [TRACE_USERS] = "goes by later users",
     [TRACE_AUTO_JOINED] = "has admitted a node by itself",
     [TRACE_USERS_UNKNOWN] = "has no users, and waits for",

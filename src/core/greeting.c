@@ -10,6 +10,7 @@
 #include "links/path.h"
 #include "links/progress.h"
 #include "links/tunnel.h"
+#include "members/absence.h"
 #include "members/cluster_version.h"
 #include "members/council.h"
 #include "members/entry_node.h"
@@ -142,6 +143,9 @@ static void link_come_up(struct shard *shard, struct link *link) {
     shard_trace_peer(shard, TRACE_LINK_UP, lane->peer->member, lane->is_bulk ? "bulk" : "small");
     path_on_link_up(shard, lane);
     cluster_version_on_link_up(shard, link);
+    if (absence_on_link_up(shard, lane->peer->member)) {
+        flush_tell_held(shard, link);
+    }
     if (!lane->is_bulk) {
         link_wake(shard, link);
         witness_tell(shard, &link->output);

@@ -8,6 +8,7 @@
 #include "coordinator/coordinator.h"
 #include "coordinator/attempts.h"
 #include "members/cluster_version.h"
+#include "members/absence.h"
 #include "members/keyspace_switch.h"
 #include "queues/woken_clients.h"
 #include "repair/copy_estimate.h"
@@ -177,6 +178,7 @@ static void allocate_cluster_modules(struct shard *shard) {
     ALLOCATE(records);
     ALLOCATE(entry_election);
     ALLOCATE(everyone);
+    ALLOCATE(absence);
     ALLOCATE(stage);
     ALLOCATE(flush);
     ALLOCATE(keyspaces);
@@ -290,6 +292,7 @@ static struct shard_calls calls_up(void) {
                                 .write_upkeep = coordinator_write_upkeep,
                                 .keyspaces_changed = keyspaces_changed,
                                 .switch_has_reached = equalizing_has_reached,
+                                .depose_member = leader_answers_depose,
                                 .expiry_changed = expiry_queue_changed,
                                 .adopt = adopt};
 }
@@ -453,6 +456,7 @@ void shard_free(struct shard *shard) {
     reaper_release(shard);
     due_release(shard);
     flush_release(shard);
+    everyone_release(shard);
     council_release(shard);
     cluster_tables_release(shard);
     rate_limiter_release(&shard->users->limiter);

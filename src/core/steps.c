@@ -24,6 +24,7 @@
 #include "members/council.h"
 #include "members/data_loss.h"
 #include "members/entry_node.h"
+#include "members/everyone.h"
 #include "members/flush.h"
 #include "admin/forced_removal.h"
 #include "members/keyspaces.h"
@@ -125,6 +126,7 @@ void shard_beat(struct shard *shard, struct alarm *alarm) {
     expiry_announcer_tick(shard);
     attempts_tick(shard);
     coordinator_tick(shard);
+    everyone_tick(shard);
     flush_beat(shard);
     flush_sweep_beat(shard);
     tree_nodes_beat(shard);

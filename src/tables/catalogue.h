@@ -35,7 +35,7 @@ struct view catalogue_home(const struct shard *core);
 /* Whether the tables of that region's catalogue, or of the shared one, are written in another region than this node's.
  */
 bool catalogue_is_elsewhere(const struct shard *core, struct view region);
-/* Creates that keyspace if necessary, with this node's region as its home. That needs every member. */
+/* Creates that keyspace if necessary, with this node's region as its home. One member may be absent. */
 struct result catalogue_create(struct task *task);
 
 void catalogue_forget(struct catalogue *catalogue, struct view name);

@@ -9,8 +9,12 @@ void message_encode_question(struct buffer *buffer, enum question_message_kind k
     write_varint(buffer, message->attempt);
     write_u64(buffer, message->time.value);
     write_sized(buffer, message->payload);
-    if (message->deadline.ns != 0) {
+    if (message->deadline.ns != 0 || message->has_absent) {
         write_varint(buffer, message->deadline.ns);
+    }
+    if (message->has_absent) {
+        buffer_append(buffer, message->absent.bytes, sizeof(message->absent.bytes));
+        buffer_append(buffer, message->asker.bytes, sizeof(message->asker.bytes));
     }
     frame_end(buffer, begun);
 }
@@ -23,6 +27,11 @@ bool message_decode_question(struct view body, struct message_question *ret_mess
     message.time.value = read_u64(&reader);
     message.payload = read_sized(&reader);
     message.deadline.ns = reader_left(&reader) > 0 ? read_varint(&reader) : 0;
+    message.has_absent = reader_left(&reader) > 0;
+    if (message.has_absent) {
+        read_into(&reader, message.absent.bytes, sizeof(message.absent.bytes));
+        read_into(&reader, message.asker.bytes, sizeof(message.asker.bytes));
+    }
     if (!reader_finished(&reader) || question >= QUESTIONS) {
         return false;
     }

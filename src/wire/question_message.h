@@ -26,6 +26,10 @@ enum question {
     QUESTION_CLUSTER_VERSION,
     /* The table with the version in `time` may have W=1 (shared/incidents.h). */
     QUESTION_AWAIT_KEYSPACES,
+    /* Go on without the absent member (members/absence.h). `time` is the version of the asker's keyspaces. */
+    QUESTION_CUT_OFF,
+    /* The receiver has missed a FLUSH_HOLD, whose flush may still take effect. It has no reply. */
+    QUESTION_FLUSH_HELD,
     QUESTIONS,
 };
 
@@ -35,6 +39,9 @@ struct message_question {
     struct hybrid_time time;
     struct view payload;
     struct instant deadline; /* on the asker's clock; 0: none. Only between regions */
+    bool has_absent;         /* every member but one is asked */
+    struct node_id absent;
+    struct node_id asker;
 };
 
 void message_encode_question(struct buffer *buffer, enum question_message_kind kind,

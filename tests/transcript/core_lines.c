@@ -333,8 +333,9 @@ static void print_proof(struct rig *rig, const char *verb, struct view body) {
 
 /* The time as milliseconds from now, by the test's clock. */
 static void print_question(struct rig *rig, const struct frame *frame) {
-    static const char *const questions[QUESTIONS] = {"flush ask",   "flush hold", "flush do", "keyspaces",
-                                                     "flush do in", "drained",    "equal",    "caught up"};
+    static const char *const questions[QUESTIONS] = {"flush ask",       "flush hold",      "flush do", "keyspaces",
+                                                     "flush do in",     "drained",         "equal",    "caught up",
+                                                     "cluster version", "await keyspaces", "cut off",  "flush held"};
     struct message_question message;
     assert_true(message_decode_question(frame->body, &message));
     rig->attempt = message.attempt;

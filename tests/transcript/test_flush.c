@@ -152,7 +152,7 @@ static void of_siblings_those_above_the_floor_stay(void **state) {
     rig_free(rig);
 }
 
-static void without_every_member_nothing_is_done(void **state) {
+static void without_enough_members_nothing_is_done(void **state) {
     (void)state;
     struct rig *rig = rig_new((struct rig_options){0});
     client(rig, "FLUSHALL");
@@ -163,10 +163,58 @@ static void without_every_member_nothing_is_done(void **state) {
     pass_ms(rig, 1000);
     says(rig, "client: -NOREPLICAS this command needs...");
     assert_int_equal(rig->shard->floor.of.of[0].value, 0);
+    peer_dies(rig, 'B');
     peer_dies(rig, 'C');
     rig_forget(rig);
     client(rig, "FLUSHDB");
     says(rig, "client: -NOREPLICAS this command needs...");
+    rig_free(rig);
+}
+
+static void an_absent_member_is_cut_off_first(void **state) {
+    (void)state;
+    struct rig *rig = rig_new((struct rig_options){0});
+    peer_dies(rig, 'C');
+    rig_forget(rig);
+    client(rig, "FLUSHALL");
+    says(rig, "B: cut off");
+    peer_responds(rig, 'B', QUESTION_CUT_OFF, 0);
+    says(rig, "B: flush ask");
+    peer_responds(rig, 'B', QUESTION_FLUSH_ASK, 400);
+    says(rig, "B: flush hold +400");
+    peer_responds(rig, 'B', QUESTION_FLUSH_HOLD, 400);
+    says(rig, "B: flush do +400");
+    peer_responds(rig, 'B', QUESTION_FLUSH_DO, 400);
+    says(rig, "client: OK");
+    rig_free(rig);
+}
+
+static void a_returning_member_is_told_of_an_unfinished_flush(void **state) {
+    (void)state;
+    struct rig *rig = rig_new((struct rig_options){0});
+    peer_dies(rig, 'C');
+    client(rig, "FLUSHALL");
+    peer_responds(rig, 'B', QUESTION_CUT_OFF, 0);
+    peer_responds(rig, 'B', QUESTION_FLUSH_ASK, 5000);
+    pass_ms(rig, 1000);
+    rig_forget(rig);
+    peer_returns(rig, 'C');
+    pass_ms(rig, 1100);
+    says(rig, "C: flush held +...", "C bulk: flush held +...");
+    rig_free(rig);
+}
+
+static void writes_survive_a_flush_that_was_held_without_this_member(void **state) {
+    (void)state;
+    struct rig *rig = rig_new((struct rig_options){.self = 1});
+    peer_questions(rig, 'A', QUESTION_FLUSH_HELD, 5000);
+    says_nothing(rig);
+    peer_operates(rig, 'A', true, "set k new");
+    disk_done(rig);
+    peer_fence_flushed(rig, 'C', 5000);
+    rig_forget(rig);
+    peer_reads(rig, 'A', "k", NULL);
+    says(rig, "A: object a1=new");
     rig_free(rig);
 }
 
@@ -290,7 +338,10 @@ int main(void) {
         cmocka_unit_test(what_was_there_is_gone_and_nothing_old_is_taken),
         cmocka_unit_test(an_object_without_values_is_gone_too),
         cmocka_unit_test(of_siblings_those_above_the_floor_stay),
-        cmocka_unit_test(without_every_member_nothing_is_done),
+        cmocka_unit_test(without_enough_members_nothing_is_done),
+        cmocka_unit_test(an_absent_member_is_cut_off_first),
+        cmocka_unit_test(a_returning_member_is_told_of_an_unfinished_flush),
+        cmocka_unit_test(writes_survive_a_flush_that_was_held_without_this_member),
         cmocka_unit_test(once_begun_it_is_in_doubt),
         cmocka_unit_test(a_time_far_ahead_is_not_held_while_the_clocks_differ),
         cmocka_unit_test(a_sessions_commands_stay_before_and_behind_it),

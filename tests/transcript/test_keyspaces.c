@@ -32,7 +32,7 @@ static void a_change_is_kept_by_all_before_it_is_answered(void **state) {
     rig_free(rig);
 }
 
-static void the_first_member_makes_it(void **state) {
+static void the_first_reachable_member_makes_it(void **state) {
     (void)state;
     struct rig *rig = rig_new((struct rig_options){.self = 1});
     client(rig, "GRAMME.KEYSPACE SET cart: durability none");
@@ -41,15 +41,15 @@ static void the_first_member_makes_it(void **state) {
     says(rig, "client: OK");
     peer_dies(rig, 'A');
     client(rig, "GRAMME.KEYSPACE SET cart: durability sync");
-    says(rig, "client: -NOREPLICAS...");
+    says(rig, "C: cut off");
     rig_free(rig);
 }
 
-static void without_every_member_nothing_changes(void **state) {
+static void a_quorum_of_one_needs_every_member(void **state) {
     (void)state;
     struct rig *rig = rig_new((struct rig_options){0});
     peer_dies(rig, 'C');
-    client(rig, "GRAMME.KEYSPACE SET cart: write-quorum 3");
+    client(rig, "GRAMME.KEYSPACE SET cart: write-quorum 1");
     says(rig, "client: -NOREPLICAS this command needs...");
     assert_int_equal(rig->shard->options.keyspaces->version, 0);
     rig_free(rig);
@@ -188,8 +188,8 @@ static void weaker_durability_applies_only_once_the_table_is_on_disk(void **stat
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_change_is_kept_by_all_before_it_is_answered),
-        cmocka_unit_test(the_first_member_makes_it),
-        cmocka_unit_test(without_every_member_nothing_changes),
+        cmocka_unit_test(the_first_reachable_member_makes_it),
+        cmocka_unit_test(a_quorum_of_one_needs_every_member),
         cmocka_unit_test(one_at_a_time),
         cmocka_unit_test(what_makes_no_sense_is_said),
         cmocka_unit_test(who_is_behind_is_told_before_anything_else),

@@ -49,7 +49,7 @@ static int run_sandbox(const struct command *command, int argc, char **argv) {
         command_complain(command, "%s", error.text);
         return EXIT_CODE_CONFIGURATION;
     }
-    /* The first CreateTable would otherwise create the keyspace of the tables, which takes seconds. */
+    /* The first CreateTable would otherwise have to create the keyspace of the tables. */
     struct keyspace tables = {.prefix_bytes = DATABASE_MARK_BYTES, .read_quorum = 1, .write_quorum = 1};
     memcpy(tables.prefix, internal_key_mark().data, DATABASE_MARK_BYTES);
     keyspace_make_linearizable(&tables);

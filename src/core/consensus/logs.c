@@ -245,6 +245,15 @@ void logs_tick(struct shard *shard, void (*wake_leader)(struct shard *shard, str
 
 /* ---- questions ---- */
 
+/* A replica that has lost data may have forgotten a promise. One whose log is older than its promise has seen an
+ * election that may not have replaced the member's log. */
+bool logs_may_follow(const struct shard *shard, struct partition partition, struct member_index member) {
+    const struct acceptor *acceptor = acceptor_of(shard, partition);
+    return acceptor == NULL || !acceptor_is_in_sync(shard, partition) ||
+           node_id_equal(acceptor->promise.node, ring_member(shard->ring, member)->id) ||
+           term_compare(&acceptor->promise, &acceptor->log.head.term) != 0;
+}
+
 /* At rest no phase waits for the answer. */
 uint64_t logs_oldest_ring_version(const struct shard *shard) {
     uint64_t oldest = ring_version(shard->ring);

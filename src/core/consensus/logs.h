@@ -33,6 +33,9 @@ void logs_tick(struct shard *shard, void (*wake_leader)(struct shard *shard, str
  * because only a new term can follow that (expiry_time.h). */
 void logs_check_leader(struct shard *shard, struct partition partition);
 
+/* Whether, as far as this replica knows, an entry that only that member has could still be committed. If this is false
+ * at all other replicas, a majority has a log whose term is greater than every term that the member has won. */
+bool logs_may_follow(const struct shard *shard, struct partition partition, struct member_index member);
 /* The oldest ring version that a candidate or a leader uses, or the present one. */
 uint64_t logs_oldest_ring_version(const struct shard *shard);
 /* How long a receipt is kept if its origin does not close it. */

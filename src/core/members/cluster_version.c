@@ -155,7 +155,7 @@ const char *cluster_version_require(struct shard *shard, uint16_t protocol) {
 }
 
 void cluster_version_finish_upgrade(struct shard *shard, uint32_t deadline_ms, const struct origin *origin) {
-    if (!everyone_begin(shard, instant_after_ms(shard_now(shard), deadline_ms), origin)) {
+    if (!everyone_begin(shard, ATTENDANCE_ALL, instant_after_ms(shard_now(shard), deadline_ms), origin)) {
         return;
     }
     const char *refusal = cluster_version_require(shard, shard_protocol(shard));

@@ -1,6 +1,7 @@
 #include "members/everyone.h"
 
 #include "links/lane.h"
+#include "members/absence.h"
 #include "members/cluster_version.h"
 #include "members/flush.h"
 #include "members/keyspace_switch.h"
@@ -15,32 +16,53 @@ void everyone_init(struct shard *shard) {
     everyone->has_answered = ARENA_ARRAY(&shard->permanent, bool, shard_member_capacity(shard));
 }
 
+void everyone_release(struct shard *shard) {
+    buffer_release(&shard->everyone->postponed_payload);
+}
+
 /* ---- the one that asks ---- */
 
 static const char unreached[] =
     "NOREPLICAS this command needs every member of the cluster, and some are unreachable; nothing was done";
+static const char too_few[] =
+    "NOREPLICAS this command needs all members but one, and more are unreachable; nothing was done";
+static const char not_cut_off[] =
+    "NOREPLICAS a member is unreachable, and the others could not go on without it; nothing was done. Retry shortly, "
+    "and run 'gramme cluster check' if this lasts";
 
-static bool all_first_shards_are_reachable(struct shard *shard) {
-    bool are_reachable = lanes_reach_all(shard);
-    for (uint16_t index = 0; are_reachable && index < ring_member_count(shard->ring); index++) {
-        struct member_index member = {index};
-        are_reachable = member_index_equal(member, shard->self) || !ring_is_awaited(shard->ring, member) ||
-                        lane_first_output(shard, member) != NULL;
+/* Returns the number of unreachable members, and one of them. */
+static uint32_t count_absent(struct shard *shard, struct member_index *ret_member) {
+    uint32_t count = 0;
+    for (struct member_index member = {0}; member.value < ring_member_count(shard->ring); member.value++) {
+        if (ring_is_awaited(shard->ring, member) &&
+            (!peer_is_alive(shard, member) ||
+             (!member_index_equal(member, shard->self) && lane_first_output(shard, member) == NULL))) {
+            *ret_member = member;
+            count++;
+        }
     }
-    return are_reachable;
+    return count;
 }
 
-bool everyone_begin(struct shard *shard, struct instant deadline, const struct origin *origin) {
+bool everyone_begin(struct shard *shard, enum attendance attendance, struct instant deadline,
+                    const struct origin *origin) {
     struct everyone *everyone = shard->everyone;
     if (everyone_is_busy(everyone)) {
         origin_answer_outcome(shard, origin, OUTCOME_REFUSED,
                               "BUSY another cluster-wide change is in progress; nothing was done. Retry shortly");
         return false;
     }
-    if (!all_first_shards_are_reachable(shard)) {
-        origin_answer_outcome(shard, origin, OUTCOME_REFUSED, unreached);
+    struct member_index absent = shard->self;
+    const uint32_t absent_count = count_absent(shard, &absent);
+    const bool tolerates_one = absent_count > 0 && attendance == ATTENDANCE_ALL_BUT_ONE && !shard->is_leaving &&
+                               absence_is_tolerable(shard, absent);
+    if (absent_count > (tolerates_one ? 1 : 0)) {
+        origin_answer_outcome(shard, origin, OUTCOME_REFUSED, tolerates_one ? too_few : unreached);
         return false;
     }
+    everyone->has_absent = absent_count > 0;
+    everyone->absent = absent;
+    everyone->is_cut_off = false;
     keyspace_switch_suspend(shard);
     everyone->attempt = shard->next_request++;
     everyone->origin = *origin;
@@ -67,9 +89,13 @@ void everyone_finish(struct shard *shard, enum outcome outcome, const char *deta
 }
 
 /* A member that was asked for the last thing may have done it, and then it is done everywhere by and by. */
-static void on_deadline(struct shard *shard, struct alarm *alarm) {
-    (void)alarm;
+static void give_up(struct shard *shard) {
     enum question asking = shard->everyone->asking;
+    if (asking == QUESTION_CUT_OFF) {
+        keyspace_switch_suspend(shard);
+        everyone_finish(shard, OUTCOME_REFUSED, not_cut_off);
+        return;
+    }
     if (keyspace_switch_is_running(shard)) {
         keyspace_switch_give_up(shard);
         return;
@@ -83,23 +109,43 @@ static void on_deadline(struct shard *shard, struct alarm *alarm) {
     }
     bool is_begun = asking == QUESTION_FLUSH_DO || asking == QUESTION_FLUSH_SOME || asking == QUESTION_KEYSPACES ||
                     asking == QUESTION_CLUSTER_VERSION;
-    everyone_finish(shard, is_begun ? OUTCOME_INDOUBT : OUTCOME_REFUSED, is_begun ? "" : unreached);
+    const char *refusal = shard->everyone->has_absent ? not_cut_off : unreached;
+    everyone_finish(shard, is_begun ? OUTCOME_INDOUBT : OUTCOME_REFUSED, is_begun ? "" : refusal);
+}
+
+static void on_deadline(struct shard *shard, struct alarm *alarm) {
+    (void)alarm;
+    give_up(shard);
 }
 
 static void part_begin(struct shard *shard, const struct source *source, const struct message_question *message);
 
-void everyone_ask(struct shard *shard, enum question question, struct hybrid_time time, struct view payload) {
+static void ask_members(struct shard *shard, enum question question, struct hybrid_time time, struct view payload) {
     struct everyone *everyone = shard->everyone;
-    struct message_question message = {
-        .question = question, .attempt = everyone->attempt, .time = time, .payload = payload};
+    const struct message_question message = {.question = question,
+                                             .attempt = everyone->attempt,
+                                             .time = time,
+                                             .payload = payload,
+                                             .has_absent = everyone->has_absent,
+                                             .absent = ring_member(shard->ring, everyone->absent)->id,
+                                             .asker = ring_member(shard->ring, shard->self)->id};
+    if (everyone->is_cut_off && !absence_renew(shard, &message)) {
+        give_up(shard);
+        return;
+    }
     uint32_t members = (uint32_t)ring_member_count(shard->ring);
     everyone->asking = question;
     everyone->time = time;
     everyone->missing = lanes_awaited_members(shard);
     memset(everyone->has_answered, 0, sizeof(*everyone->has_answered) * shard_member_capacity(shard));
+    if (everyone->has_absent && ring_is_awaited(shard->ring, everyone->absent)) {
+        everyone->has_answered[everyone->absent.value] = true;
+        everyone->missing--;
+    }
     for (uint16_t index = 0; index < (uint16_t)members; index++) {
         struct member_index member = {index};
-        bool is_other = !member_index_equal(member, shard->self) && ring_is_awaited(shard->ring, member);
+        bool is_other = !member_index_equal(member, shard->self) && ring_is_awaited(shard->ring, member) &&
+                        !everyone->has_answered[index];
         struct buffer *output = is_other ? lane_first_output(shard, member) : NULL;
         if (output != NULL) {
             struct message_question sent = message;
@@ -110,12 +156,40 @@ void everyone_ask(struct shard *shard, enum question question, struct hybrid_tim
     part_begin(shard, &(struct source){.shard = shard->options.shard_index}, &message);
 }
 
+void everyone_ask(struct shard *shard, enum question question, struct hybrid_time time, struct view payload) {
+    struct everyone *everyone = shard->everyone;
+    if (!everyone->has_absent || everyone->is_cut_off) {
+        ask_members(shard, question, time, payload);
+        return;
+    }
+    everyone->postponed = question;
+    everyone->postponed_time = time;
+    buffer_clear(&everyone->postponed_payload);
+    buffer_append_view(&everyone->postponed_payload, payload);
+    ask_members(shard, QUESTION_CUT_OFF, (struct hybrid_time){shard->options.keyspaces->version}, (struct view){0});
+}
+
+/* The question takes its payload along, because an objection can start the next attempt before it has been asked. */
+static void ask_postponed(struct shard *shard) {
+    struct everyone *everyone = shard->everyone;
+    ENSURE(everyone->has_absent && !everyone->is_cut_off);
+    everyone->is_cut_off = true;
+    struct buffer payload = everyone->postponed_payload;
+    everyone->postponed_payload = (struct buffer){0};
+    ask_members(shard, everyone->postponed, everyone->postponed_time, buffer_view(&payload));
+    buffer_release(&payload);
+}
+
 /* In a process that was stopped, answers may be read before its timers are looked at: whoever wanted this has been told
  * that it was given up, and nothing may begin after that. (Found by a seed.) */
 static void all_answered(struct shard *shard) {
     struct everyone *everyone = shard->everyone;
     if (shard_now(shard).ns >= everyone->ends.ns) {
-        on_deadline(shard, &everyone->deadline);
+        give_up(shard);
+    } else if (everyone->asking == QUESTION_CUT_OFF) {
+        ask_postponed(shard);
+    } else if (everyone->asking == QUESTION_KEYSPACES && keyspaces_on_stored(shard)) {
+        return;
     } else if (everyone->asking == QUESTION_AWAIT_KEYSPACES) {
         keyspaces_on_awaited(shard);
     } else if (keyspace_switch_is_running(shard)) {
@@ -133,6 +207,10 @@ static void member_answered(struct shard *shard, struct member_index member, con
         everyone->has_answered[member.value]) {
         return;
     }
+    if (reply->time.value == EVERYONE_OBJECTION.value) {
+        give_up(shard);
+        return;
+    }
     everyone->has_answered[member.value] = true;
     everyone->missing--;
     everyone->time = reply->time.value > everyone->time.value ? reply->time : everyone->time;
@@ -143,8 +221,32 @@ static void member_answered(struct shard *shard, struct member_index member, con
 
 /* ---- a node's answer: that of all its shards ---- */
 
+/* This may also answer a question from before the member's last return. The shard objects to that asker's next one. */
+void everyone_tick(struct shard *shard) {
+    if (absence_advance(shard)) {
+        everyone_settle(shard, QUESTION_CUT_OFF, &shard->everyone->cut_offs, (struct hybrid_time){0});
+    }
+}
+
+static void cut_off(struct shard *shard, const struct message_question *message, uint64_t id) {
+    if (keyspaces_are_settled(shard, message->time.value) && absence_cut_off(shard, message)) {
+        everyone_owe(shard, &shard->everyone->cut_offs, (struct everyone_debt){.id = id});
+        everyone_tick(shard);
+    } else {
+        everyone_answer(shard, QUESTION_CUT_OFF, id, EVERYONE_OBJECTION);
+    }
+}
+
 static void act(struct shard *shard, const struct message_question *message, uint64_t id) {
-    if (message->question == QUESTION_KEYSPACES) {
+    if (message->has_absent && message->question != QUESTION_CUT_OFF && !absence_renew(shard, message)) {
+        everyone_answer(shard, message->question, id, EVERYONE_OBJECTION);
+        if (message->question == QUESTION_FLUSH_ASK) {
+            return; /* increments would wait for a second round that never comes */
+        }
+    }
+    if (message->question == QUESTION_CUT_OFF) {
+        cut_off(shard, message, id);
+    } else if (message->question == QUESTION_KEYSPACES) {
         keyspaces_asked(shard, id, message->payload);
     } else if (message->question == QUESTION_AWAIT_KEYSPACES) {
         keyspaces_await(shard, id, message->time.value);
@@ -202,6 +304,10 @@ static void part_begin(struct shard *shard, const struct source *source, const s
         .time = message->time,
         .missing = shard->options.shard_count,
     };
+    if (message->question == QUESTION_CUT_OFF && !absence_is_confirmed(shard, message)) {
+        everyone_answer(shard, message->question, id, EVERYONE_OBJECTION);
+        return;
+    }
     struct message_question within = *message;
     within.attempt = id;
     for (uint32_t index = 1; index < shard->options.shard_count; index++) {
@@ -217,7 +323,7 @@ static void part_answered(struct shard *shard, const struct message_question *re
     }
     part->time = reply->time.value > part->time.value ? reply->time : part->time;
     part->missing--;
-    if (part->missing > 0) {
+    if (part->missing > 0 && part->time.value != EVERYONE_OBJECTION.value) {
         return;
     }
     part->is_used = false;
@@ -282,7 +388,9 @@ void everyone_receive(struct shard *shard, const struct source *source, uint8_t 
         return;
     }
     bool is_mail = source->lane == NULL;
-    if (is_mail && kind == MESSAGE_QUESTION) {
+    if (message.question == QUESTION_FLUSH_HELD) {
+        flush_on_held(shard, message.time, message.payload);
+    } else if (is_mail && kind == MESSAGE_QUESTION) {
         act(shard, &message, message.attempt);
     } else if (is_mail) {
         part_answered(shard, &message);

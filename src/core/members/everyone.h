@@ -8,7 +8,10 @@
  *
  * A node's first shard asks one question at a time, and goes on to the next when every member has answered; it ends
  * with one answer to whoever wanted it, at the latest at the deadline. What holds: a member's answer counts once, and
- * only when all its shards gave theirs; an answer to an earlier question or attempt counts for nothing. */
+ * only when all its shards gave theirs; an answer to an earlier question or attempt counts for nothing.
+ *
+ * Some changes can do without one unreachable member. Their first question then waits until all others have cut that
+ * member off (absence.h). A single shard's objection ends the attempt. */
 #ifndef GRAMME_CORE_MEMBERS_EVERYONE_H
 #define GRAMME_CORE_MEMBERS_EVERYONE_H
 
@@ -16,6 +19,11 @@
 #include "shared/origin.h"
 #include "version/clock.h"
 #include "wire/question_message.h"
+
+/* In place of an answer's time. */
+#define EVERYONE_OBJECTION ((struct hybrid_time){UINT64_MAX})
+
+enum attendance { ATTENDANCE_ALL, ATTENDANCE_ALL_BUT_ONE };
 
 /* A question that came, until all shards of this node have answered it. */
 struct everyone_part {
@@ -40,8 +48,10 @@ struct everyone_debts {
     uint32_t count;
 };
 
-/* First shards only. */
 struct everyone {
+    struct everyone_debts cut_offs; /* the answers to QUESTION_CUT_OFF that wait for elections */
+
+    /* Only at the first shard. */
     uint64_t attempt; /* 0: none under way */
     enum question asking;
     struct hybrid_time time; /* the greatest that was answered */
@@ -52,15 +62,25 @@ struct everyone {
     uint32_t missing;   /* members */
     struct everyone_part *parts;
     uint32_t part_count;
+    bool has_absent; /* the attempt leaves out `absent` */
+    struct member_index absent;
+    bool is_cut_off;
+    enum question postponed; /* the first question, until then */
+    struct hybrid_time postponed_time;
+    struct buffer postponed_payload;
 };
 
 void everyone_init(struct shard *shard);
+void everyone_release(struct shard *shard);
+void everyone_tick(struct shard *shard);
 /* A resumed switch has no client, and gives way to any other change. */
 static inline bool everyone_is_busy(const struct everyone *everyone) {
     return everyone->attempt != 0 && everyone->origin.kind != ORIGIN_NOBODY;
 }
-/* False, with an answer given, when something else is under way or a member is out of reach: nothing was done. */
-bool everyone_begin(struct shard *shard, struct instant deadline, const struct origin *origin);
+/* Returns false and refuses the request if another change is in progress, or if a member that it needs is unreachable.
+ */
+bool everyone_begin(struct shard *shard, enum attendance attendance, struct instant deadline,
+                    const struct origin *origin);
 void everyone_ask(struct shard *shard, enum question question, struct hybrid_time time, struct view payload);
 /* Gives the change more time, and lets it ask a question again. */
 void everyone_renew(struct shard *shard, struct instant deadline);

@@ -1,6 +1,7 @@
 #include "members/flush.h"
 
 #include "links/lane.h"
+#include "members/absence.h"
 #include "members/clock_bound.h"
 #include "shared/shard_state.h"
 
@@ -63,11 +64,20 @@ static void on_durable(struct shard *shard, uint64_t id, bool is_durable) {
 }
 
 static void trace_risen(struct shard *shard, uint16_t databases) {
-    for (uint8_t database = 0; database < DATABASE_COUNT; database++) {
+    for (uint32_t database = 0; database < DATABASE_COUNT; database++) {
         struct dot risen = {.actor = database, .n = shard->floor.of.of[database].value};
         if ((databases >> database & 1) != 0) {
             shard_trace(shard, &(struct trace_record){.kind = TRACE_FLUSHED, .dot = risen, .peer = shard->self});
         }
+    }
+}
+
+static void keep_held(struct flush *flush, struct hybrid_time time) {
+    if (time.value > flush->latest.value) {
+        flush->earlier = flush->latest;
+        flush->latest = time;
+    } else if (time.value < flush->latest.value && time.value > flush->earlier.value) {
+        flush->earlier = time;
     }
 }
 
@@ -80,6 +90,9 @@ void flush_hear(struct shard *shard, struct floors floors) {
         return;
     }
     clock_advance(&shard->clock, floors_greatest(&shard->floor.of)); /* a new disk has not held the floor */
+    if (floors_raise(&shard->flush->told, &floors) != 0) {
+        keep_held(shard->flush, floors_greatest(&floors)); /* nor has a member that was absent */
+    }
     shard->flush->words++;
     shard->floor.is_any = true;
     floor_sweep_again(&shard->floor);
@@ -153,15 +166,6 @@ static void tell_time(struct shard *shard, uint64_t id, uint16_t databases) {
     everyone_answer(shard, QUESTION_FLUSH_ASK, id, time);
 }
 
-static void keep_held(struct flush *flush, struct hybrid_time time) {
-    if (time.value > flush->latest.value) {
-        flush->earlier = flush->latest;
-        flush->latest = time;
-    } else if (time.value < flush->latest.value && time.value > flush->earlier.value) {
-        flush->earlier = time;
-    }
-}
-
 /* A shard holds no time that its clock may not pass, and none that is below an increment which has gone on since. */
 static void hold(struct shard *shard, uint64_t id, struct hybrid_time time, uint16_t databases) {
     struct flush *flush = shard->flush;
@@ -177,6 +181,31 @@ static void hold(struct shard *shard, uint64_t id, struct hybrid_time time, uint
     everyone_owe(shard, &flush->held, (struct everyone_debt){id, time, databases});
     clock_bound_keep(shard);
     flush_clock_extended(shard);
+}
+
+void flush_tell_held(struct shard *shard, struct link *link) {
+    const struct flush *flush = shard->flush;
+    uint16_t databases = 0;
+    for (uint32_t database = 0; database < DATABASE_COUNT; database++) {
+        const uint64_t floor = shard->floor.of.of[database].value;
+        databases |= flush->told.of[database].value > floor && flush->latest.value > floor ? 1U << database : 0;
+    }
+    if (databases != 0) {
+        databases = htole16(databases);
+        link_wake(shard, link);
+        message_encode_question(&link->output, MESSAGE_QUESTION,
+                                &(struct message_question){.question = QUESTION_FLUSH_HELD,
+                                                           .time = flush->latest,
+                                                           .payload = view_of(&databases, sizeof(databases))});
+    }
+}
+
+void flush_on_held(struct shard *shard, struct hybrid_time time, struct view payload) {
+    if (clocks_pass(shard, time)) {
+        shard->flush->words++;
+        keep_held(shard->flush, time);
+        raise_told(shard->flush, databases_in(payload), time);
+    }
 }
 
 static void do_flush(struct shard *shard, uint64_t id, struct hybrid_time time, uint16_t databases) {
@@ -235,6 +264,16 @@ static void answer_running(struct shard *shard, uint64_t token, const struct res
 
 static const struct requester shared_flush = {.answer = answer_running};
 
+/* A keyspace has keys in every database. */
+static enum attendance needed_attendance(const struct keyspace_table *table) {
+    for (size_t i = 0; i < table->count; i++) {
+        if (absence_leaves_quorum(&table->keyspaces[i])) {
+            return ATTENDANCE_ALL;
+        }
+    }
+    return ATTENDANCE_ALL_BUT_ONE;
+}
+
 /* The flush ends at the earliest deadline of its requests, so it starts no deletion after one has failed. */
 static void begin_shared(struct shard *shard) {
     struct flush *flush = shard->flush;
@@ -245,7 +284,7 @@ static void begin_shared(struct shard *shard) {
         buffer_append(&flush->running, &request, sizeof(request));
     }
     const struct origin origin = origin_of(&shared_flush, 0);
-    if (everyone_begin(shard, deadline, &origin)) {
+    if (everyone_begin(shard, needed_attendance(shard->options.keyspaces), deadline, &origin)) {
         ask(shard, QUESTION_FLUSH_ASK, (struct hybrid_time){0});
     }
 }

@@ -11,9 +11,12 @@
  *      HOLD  the greatest of those        --> HELD  its clock is beyond that, durably: what it stamps from now on stays
  *      DO    all hold                     --> DONE  the floor is durable here
  *
- * A flush needs every member, or it is refused before anything is done: a member that had not heard of it would stamp
- * below the floor and lose what it acknowledged. Until DO nothing has happened. After the first DO the floor spreads by
- * itself, with greetings and the words of fences, so a flush that lost its asker is in doubt, but never half done.
+ * Until DO nothing has happened. After the first DO the floor spreads by itself, with greetings and the words of
+ * fences, so a flush that lost its asker is in doubt, but never half done.
+ *
+ * A member that had not heard of the flush would stamp below the floor, and lose what it acknowledged. So one member
+ * may be absent only if no keyspace lets it serve alone (absence.h). Each of its acknowledged writes is then on another
+ * member, whose clock has passed it. Its next handshake gives it the floor, or the time that the others hold.
  *
  * A node runs one flush at a time. The requests that arrive meanwhile share the next one, which covers all their
  * databases. They cannot join the running flush, because its floor may lie below writes that preceded them.
@@ -33,11 +36,11 @@
  * all as it was before a flush, or after it. So none runs between ASK and DO, nor on keys that were held before and
  * after these; and who holds its keys writes none of them where a floor lies between their times.
  *
- * What holds: a floor that anybody keeps was held by all before, so no write that began after a flush was answered (or
- * given up) lies below it; and all that was acknowledged before a flush began does, unless it was stamped more than a
- * minute ahead of all clocks. An object that has no value above the floor has no event there either, since each event's
- * time is above all that it replaces: it is as if it had never been. (The paper has no flush; a tombstone for each key
- * would be one, but neither at once nor for keys that lie elsewhere.) */
+ * What holds: a floor that anybody keeps was held by all that can serve, so no write that began after a flush was
+ * answered (or given up) lies below it; and all that was acknowledged before a flush began does, unless it was stamped
+ * more than a minute ahead of all clocks. An object that has no value above the floor has no event there either, since
+ * each event's time is above all that it replaces: it is as if it had never been. (The paper has no flush; a tombstone
+ * for each key would be one, but neither at once nor for keys that lie elsewhere.) */
 #ifndef GRAMME_CORE_MEMBERS_FLUSH_H
 #define GRAMME_CORE_MEMBERS_FLUSH_H
 
@@ -45,6 +48,7 @@
 #include "version/clock.h"
 #include "version/floors.h"
 
+struct link;
 struct shard;
 
 enum {
@@ -82,8 +86,11 @@ void flush_asked(struct shard *shard, enum question question, uint64_t id, struc
                  struct view payload);
 void flush_all_answered(struct shard *shard, enum question question, struct hybrid_time time);
 void flush_beat(struct shard *shard);
-/* Somebody keeps these floors, so all members held them. */
+/* Another shard keeps these floors. */
 void flush_hear(struct shard *shard, struct floors floors);
+/* For a member that was cut off: tells it of the flushes that this shard has held, but not done. */
+void flush_tell_held(struct shard *shard, struct link *link);
+void flush_on_held(struct shard *shard, struct hybrid_time time, struct view payload);
 /* The clock's bound was extended. */
 void flush_clock_extended(struct shard *shard);
 

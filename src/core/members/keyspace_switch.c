@@ -23,11 +23,23 @@ static bool has_full_member(const struct shard *shard) {
     return false;
 }
 
+bool keyspace_switch_is_pending(const struct keyspace_table *table) {
+    for (size_t i = 0; i < table->count; i++) {
+        if (table->keyspaces[i].is_switching) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool keyspace_switch_creates_tables(const struct keyspace_table *table, struct view prefix) {
+    return key_is_internal(prefix) && !key_is_internal(keyspace_prefix(keyspace_of_name(table, prefix)));
+}
+
 /* A full disk may never take what its replica lacks, and the keys could not even be deleted while the switch waits for
  * that. The creation of the tables' keyspace may wait, because it stops no client. */
 const char *keyspace_switch_problem(const struct shard *shard, struct view prefix) {
-    const bool creates_tables = key_is_internal(prefix) &&
-                                !key_is_internal(keyspace_prefix(keyspace_of_name(shard->options.keyspaces, prefix)));
+    const bool creates_tables = keyspace_switch_creates_tables(shard->options.keyspaces, prefix);
     if (!membership_is_at_rest(shard)) {
         return "BUSY a keyspace cannot change its consistency or its home during a membership change; nothing was "
                "done. Retry when that has finished";
@@ -65,6 +77,7 @@ static void begin(struct shard *shard, enum switch_step step, const struct keysp
     *state->final_table = *final_table;
     state->final_table->version = version;
     state->step = step;
+    state->is_short = false;
     state->announced = (struct digest){0};
     state->ring_version = ring_version(shard->ring);
     state->gives_up_at = instant_after_ms(shard_now(shard), SWITCH_MS_MAX);
@@ -87,11 +100,26 @@ void keyspace_switch_begin(struct shard *shard, const struct keyspace_table *dur
     publish(shard, &announced);
 }
 
+void keyspace_switch_begin_short(struct shard *shard, const struct keyspace_table *during,
+                                 const struct keyspace_table *final_table) {
+    ENSURE(!keyspace_switch_is_pending(shard->options.keyspaces));
+    struct keyspace_table announced = *during;
+    announced.version = shard->options.keyspaces->version + 1;
+    begin(shard, SWITCH_ANNOUNCES, final_table, announced.version);
+    shard->keyspace_switch->is_short = true;
+    publish(shard, &announced);
+}
+
 bool keyspace_switch_is_running(const struct shard *shard) {
     return shard->keyspace_switch->step != SWITCH_NONE;
 }
 
 void keyspace_switch_give_up(struct shard *shard) {
+    if (shard->keyspace_switch->is_short) {
+        shard->keyspace_switch->step = SWITCH_NONE;
+        everyone_finish(shard, OUTCOME_INDOUBT, "");
+        return;
+    }
     const char *error =
         shard->keyspace_switch->step == SWITCH_CATCHES_UP
             ? "BUSY the eviction policy cannot change until all members are in sync; nothing was done. Run 'gramme "
@@ -114,6 +142,8 @@ void keyspace_switch_all_answered(struct shard *shard, bool all_agree) {
         state->step = SWITCH_NONE;
         state->final_table->version++;
         publish(shard, state->final_table);
+    } else if (state->is_short) {
+        state->step = SWITCH_FINISHES;
     } else if (all_agree || state->step == SWITCH_ANNOUNCES) {
         state->step++;
     }
@@ -121,15 +151,6 @@ void keyspace_switch_all_answered(struct shard *shard, bool all_agree) {
 
 void keyspace_switch_suspend(struct shard *shard) {
     shard->keyspace_switch->step = SWITCH_NONE;
-}
-
-static bool has_switching_keyspace(const struct keyspace_table *table) {
-    for (size_t i = 0; i < table->count; i++) {
-        if (table->keyspaces[i].is_switching) {
-            return true;
-        }
-    }
-    return false;
 }
 
 static bool may_resume(const struct shard *shard) {
@@ -142,7 +163,8 @@ static void resume(struct shard *shard) {
     const struct keyspace_switch *state = shard->keyspace_switch;
     const struct keyspace_table *present = shard->options.keyspaces;
     const struct origin nobody = {.kind = ORIGIN_NOBODY};
-    if (!everyone_begin(shard, instant_after_ms(shard_now(shard), shard->options.deadline_ms), &nobody)) {
+    if (!everyone_begin(shard, ATTENDANCE_ALL, instant_after_ms(shard_now(shard), shard->options.deadline_ms),
+                        &nobody)) {
         return;
     }
     const bool remembers_goal = state->final_table != NULL && state->final_table->version == present->version &&
@@ -173,7 +195,7 @@ const char *keyspace_switch_obstacle(const struct shard *shard) {
 
 void keyspace_switch_tick(struct shard *shard) {
     struct keyspace_switch *state = shard->keyspace_switch;
-    if (!has_switching_keyspace(shard->options.keyspaces)) {
+    if (!keyspace_switch_is_pending(shard->options.keyspaces)) {
         state->switching_since = (struct instant){0};
     } else if (state->switching_since.ns == 0) {
         state->switching_since = shard_now(shard);

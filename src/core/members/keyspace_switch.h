@@ -12,6 +12,10 @@
  * can. The stored table has the new settings, so that needs no other state. The exception is a keyspace that is being
  * removed: it stays as it was if the first member has restarted, or the table has changed meanwhile.
  *
+ * A *short* switch goes from ANNOUNCES straight to FINISHES. It creates the keyspace of the DynamoDB tables, whose keys
+ * nobody can have written yet. It also makes any other change while a member is absent (keyspaces.h), and then
+ * announces the present table again.
+ *
  * A change that protects a cache's keys from eviction has a single step, CATCHES_UP, while the keys are served. A node
  * that has just returned may have old copies of evicted keys, which the new policy would keep. */
 #ifndef GRAMME_CORE_MEMBERS_KEYSPACE_SWITCH_H
@@ -25,6 +29,7 @@ enum switch_step { SWITCH_NONE, SWITCH_ANNOUNCES, SWITCH_DRAINS, SWITCH_EQUALIZE
 struct keyspace_switch {
     enum switch_step step;
     bool is_asking;
+    bool is_short;
     uint64_t ring_version;
     struct instant gives_up_at;
     struct instant switching_since;     /* 0 if no keyspace is switching */
@@ -32,11 +37,17 @@ struct keyspace_switch {
     struct keyspace_table *final_table; /* its version is that of the switching table, until the last step */
 };
 
+/* Whether a keyspace of the table is switching. */
+bool keyspace_switch_is_pending(const struct keyspace_table *table);
+/* Whether a change of that prefix adds the keyspace of the DynamoDB tables to the table. */
+bool keyspace_switch_creates_tables(const struct keyspace_table *table, struct view prefix);
 /* NULL, or the whole error if the cluster cannot begin a switch of that keyspace now. */
 const char *keyspace_switch_problem(const struct shard *shard, struct view prefix);
 /* Call it after everyone_begin(). */
 void keyspace_switch_begin(struct shard *shard, const struct keyspace_table *during,
                            const struct keyspace_table *final_table);
+void keyspace_switch_begin_short(struct shard *shard, const struct keyspace_table *during,
+                                 const struct keyspace_table *final_table);
 /* Publishes the table once every replica has synced since its last absence. Call it after everyone_begin(). */
 void keyspace_switch_begin_catch_up(struct shard *shard, const struct keyspace_table *final_table);
 bool keyspace_switch_is_running(const struct shard *shard);

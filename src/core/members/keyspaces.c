@@ -1,6 +1,7 @@
 #include "members/keyspaces.h"
 
 #include "links/lane.h"
+#include "members/absence.h"
 #include "members/keyspace_switch.h"
 #include "ring/default_quorums.h"
 #include "shared/incidents.h"
@@ -81,6 +82,11 @@ void keyspaces_on_handshake(struct shard *shard, uint64_t version) {
     shard->keyspaces->announced = version > shard->keyspaces->announced ? version : shard->keyspaces->announced;
 }
 
+bool keyspaces_are_settled(const struct shard *shard, uint64_t version) {
+    return shard->options.keyspaces->version == version && shard->keyspaces->durable == version &&
+           shard->incidents->awaited_keyspaces <= version;
+}
+
 bool keyspaces_are_outdated(const struct shard *shard) {
     return shard->keyspaces->announced > shard->options.keyspaces->version;
 }
@@ -125,17 +131,40 @@ static void send_table(struct shard *shard, const struct keyspace_table *table) 
 }
 
 /* A member that alone had got a table with W=1 could acknowledge writes that the others believe impossible. */
+static void publish_next(struct shard *shard) {
+    const struct keyspace_table *table = shard->keyspaces->next;
+    if (incidents_concern_keyspaces(table)) {
+        everyone_ask(shard, QUESTION_AWAIT_KEYSPACES, (struct hybrid_time){table->version}, (struct view){0});
+    } else {
+        send_table(shard, table);
+    }
+}
+
 void keyspaces_publish(struct shard *shard, const struct keyspace_table *table) {
     struct keyspaces *keyspaces = shard->keyspaces;
-    if (!incidents_concern_keyspaces(table)) {
-        send_table(shard, table);
-        return;
-    }
     if (keyspaces->next == NULL) {
         keyspaces->next = ARENA_ARRAY(&shard->permanent, struct keyspace_table, 1);
     }
     *keyspaces->next = *table;
-    everyone_ask(shard, QUESTION_AWAIT_KEYSPACES, (struct hybrid_time){table->version}, (struct view){0});
+    keyspaces->is_confirming =
+        table->version > shard->options.keyspaces->version && table->version > keyspaces->confirmed + 1;
+    if (keyspaces->is_confirming) {
+        send_table(shard, shard->options.keyspaces);
+    } else {
+        publish_next(shard);
+    }
+}
+
+bool keyspaces_on_stored(struct shard *shard) {
+    struct keyspaces *keyspaces = shard->keyspaces;
+    keyspaces->confirmed = keyspaces->next->version - (keyspaces->is_confirming ? 1 : 0);
+    if (!keyspaces->is_confirming) {
+        return false;
+    }
+    keyspaces->is_confirming = false;
+    everyone_renew(shard, instant_after_ms(shard_now(shard), shard->options.deadline_ms));
+    publish_next(shard);
+    return true;
 }
 
 static void on_await_durable(struct shard *shard, uint64_t id, bool is_durable) {
@@ -160,6 +189,16 @@ struct member_index keyspaces_leader(const struct shard *shard) {
     for (size_t nth = 0; nth < ring_present_count(shard->ring); nth++) {
         struct member_index member = ring_nth_by_id(shard->ring, nth);
         if (ring_is_awaited(shard->ring, member)) {
+            return member;
+        }
+    }
+    return shard->self;
+}
+
+struct member_index keyspaces_coordinator(const struct shard *shard) {
+    for (size_t nth = 0; nth < ring_present_count(shard->ring); nth++) {
+        struct member_index member = ring_nth_by_id(shard->ring, nth);
+        if (ring_is_awaited(shard->ring, member) && peer_is_alive(shard, member)) {
             return member;
         }
     }
@@ -207,6 +246,18 @@ static bool protects_cache_keys(const struct shard *shard, const struct keyspace
            (!keyspace_is_cache(after) || (policy_is_volatile(after->policy) && !policy_is_volatile(before->policy)));
 }
 
+static enum attendance needed_attendance(const struct keyspace_table *present, const struct keyspace_table *table,
+                                         struct view prefix) {
+    const struct keyspace *before = keyspace_of_name(present, prefix);
+    const struct keyspace *after = keyspace_of_name(table, prefix);
+    const bool needs_all = before->consistency != after->consistency || before->policy != after->policy ||
+                           !view_equal(view_of_string(before->regions.home), view_of_string(after->regions.home)) ||
+                           absence_leaves_quorum(before) || absence_leaves_quorum(after);
+    return keyspace_switch_is_pending(present) || (needs_all && !keyspace_switch_creates_tables(present, prefix))
+               ? ATTENDANCE_ALL
+               : ATTENDANCE_ALL_BUT_ONE;
+}
+
 void keyspaces_begin(struct shard *shard, const struct operation *operation, const struct origin *origin) {
     struct keyspace_change change;
     struct keyspace_table table = *shard->options.keyspaces;
@@ -223,14 +274,22 @@ void keyspaces_begin(struct shard *shard, const struct operation *operation, con
         origin_answer_outcome(shard, origin, OUTCOME_REFUSED, problem);
         return;
     }
-    if (!everyone_begin(shard, instant_after_ms(shard_now(shard), operation->deadline_ms), origin)) {
+    const struct keyspace_table *present = shard->options.keyspaces;
+    const struct view prefix = keyspace_prefix(&change.keyspace);
+    if (!everyone_begin(shard, needed_attendance(present, &table, prefix),
+                        instant_after_ms(shard_now(shard), operation->deadline_ms), origin)) {
+        return;
+    }
+    if (shard->everyone->has_absent ||
+        (is_switch && keyspace_switch_creates_tables(present, prefix) && !keyspace_switch_is_pending(present))) {
+        keyspace_switch_begin_short(shard, is_switch ? during : present, &table);
         return;
     }
     if (is_switch) {
         keyspace_switch_begin(shard, during, &table);
         return;
     }
-    if (protects_cache_keys(shard, &table, keyspace_prefix(&change.keyspace))) {
+    if (protects_cache_keys(shard, &table, prefix)) {
         keyspace_switch_begin_catch_up(shard, &table);
         return;
     }
@@ -248,7 +307,8 @@ static void adapt_default_quorums(struct shard *shard) {
     const struct origin nobody = {.kind = ORIGIN_NOBODY};
     if (!shard_is_first(shard) || shard->everyone->attempt != 0 || shard->is_leaving || keyspaces_fit_ring(shard) ||
         !member_index_equal(keyspaces_leader(shard), shard->self) ||
-        !everyone_begin(shard, instant_after_ms(shard_now(shard), shard->options.deadline_ms), &nobody)) {
+        !everyone_begin(shard, ATTENDANCE_ALL, instant_after_ms(shard_now(shard), shard->options.deadline_ms),
+                        &nobody)) {
         return;
     }
     struct keyspace_table table = *shard->options.keyspaces;

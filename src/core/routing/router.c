@@ -73,10 +73,11 @@ void router_ask_member(struct shard *shard, const struct operation *operation, c
     relay_to_member(shard, operation, origin, way, member);
 }
 
-/* The keyspaces are changed at the first member, and everything else at the node that was asked. */
+/* The keyspaces are changed at the first reachable member, and everything else at the node that was asked. */
 static void route_in_first_shard(struct shard *shard, const struct operation *operation, const struct origin *origin,
                                  bool hopped) {
-    const struct member_index first = operation->kind == OPERATION_KEYSPACES ? keyspaces_leader(shard) : shard->self;
+    const struct member_index first =
+        operation->kind == OPERATION_KEYSPACES ? keyspaces_coordinator(shard) : shard->self;
     if (member_index_equal(shard->self, first)) {
         shard->up.serve(shard, operation, origin);
     } else if (hopped || !peer_is_reachable(shard, first, (struct partition){0})) {

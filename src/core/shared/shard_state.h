@@ -51,6 +51,8 @@ struct shard_calls {
     void (*pass_expiries)(struct shard *shard, struct partition partition);
     /* Answers a question of a keyspace's switch (repair/equalizing.h). */
     bool (*switch_has_reached)(struct shard *shard, const struct message_question *message);
+    /* Has other leaders elected where that member may lead. Returns true when none is needed (consensus/logs.h). */
+    bool (*depose_member)(struct shard *shard, struct member_index member);
     /* Whether this replica's log has a write of the key (consensus/open_logs.h). */
     bool (*log_writes_key)(const struct shard *shard, struct view key);
     /* What kept requests from stamping may be over. */
@@ -175,6 +177,7 @@ struct shard {
     struct records *records;
     struct entry_election *entry_election;
     struct everyone *everyone;
+    struct absence *absence;
     struct stage *stage;
     struct advance *advance;
     struct flush *flush;

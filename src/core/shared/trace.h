@@ -37,6 +37,7 @@ enum trace_kind {
     TRACE_MEMBERSHIP,        /* another version of the membership log was adopted */
     TRACE_AUTO_JOINED,       /* this node has admitted peer without an operator; text: its id */
     TRACE_KEYSPACES,         /* a shard goes by a later table of keyspaces */
+    TRACE_CUT_OFF,           /* a flush or a change of the keyspaces goes ahead without peer */
     TRACE_USERS,             /* a shard goes by a later table of users */
     TRACE_USERS_UNCONFIRMED, /* clients come in though too few members were heard to know that no later one exists */
     TRACE_USERS_UNKNOWN,     /* clients are still refused; peer: an unreachable member */

@@ -26,8 +26,8 @@
     "No node sees all reads of a key. To remove unused keys, renew a TTL with `GETEX`, or use an [eviction "           \
     "policy](../guide/cache.md)."
 #define FLUSHES                                                                                                        \
-    "Needs every member to be reachable, and otherwise fails without deleting anything. `ASYNC` and `SYNC` make no "   \
-    "difference."
+    "Needs [all members but one](../limitations.md#some-changes-need-every-member), and otherwise fails without "      \
+    "deleting anything. `ASYNC` and `SYNC` make no difference."
 
 static const struct command object_table[] = {
     {"encoding", run_object_encoding, 3, COMMAND_READONLY, GROUP_GENERIC, SECOND_KEY(KEY_RO), TIP_RANDOM_OUTPUT,

@@ -38,17 +38,8 @@ def test_one_database_is_emptied_for_good():
             fill(nodes[database % 3], database, f"in {database}")
         nodes[2].stop()
         cluster.wait_connected()
-        try:
-            client_of(nodes[0], 1).flushdb()
-            assert False, "a flush without a member"
-        except redis.ResponseError as error:
-            assert str(error).startswith("NOREPLICAS"), error
-        check(nodes[:2], 1, "in 1")
-        nodes[2].start()
-        cluster.wait_ready()
-        cluster.wait_connected()
-        client_of(nodes[0], 1).flushdb()
-        for node in nodes:  # at once: what its disk has of the flush is the floor
+        client_of(nodes[0], 1).flushdb()  # the stopped node keeps its copies, and learns of the flush later
+        for node in nodes[:2]:  # at once: what its disk has of the flush is the floor
             node.kill()
         for node in nodes:
             node.start()

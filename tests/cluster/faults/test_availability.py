@@ -170,7 +170,7 @@ def test_deletes_while_an_owner_is_down_stay_and_give_their_space_back():
             assert connection.command("GET", "k:7") == b"value 7"
 
 
-def test_flushall_empties_every_node_and_needs_all_of_them():
+def test_flushall_empties_every_node_and_needs_all_but_one():
     with Cluster(3, settings={"shards": 2}) as cluster:
         nodes = cluster.nodes
         set_all(nodes[0], "k")
@@ -194,12 +194,12 @@ def test_flushall_empties_every_node_and_needs_all_of_them():
             assert connection.command("GET", "k:1") is None and connection.command("GET", "after") == b"w"
             nodes[0].kill()
             wait_until(lambda: cluster_info(nodes[2], "gramme_members_reachable") == 2, "it is missed")
-            try:
-                connection.command("FLUSHALL", "SYNC")
-                assert False, "a flush without a member"
-            except ReplyError as error:
-                assert str(error).startswith("NOREPLICAS"), error
-            assert connection.command("GET", "after") == b"w"
+            wait_until(lambda: cluster_info(nodes[1], "gramme_members_reachable") == 2, "both miss it")
+            assert connection.command("FLUSHALL", "SYNC") == "OK"
+            assert connection.command("GET", "after") is None
+        nodes[0].start()
+        cluster.wait_ready()
+        assert nodes[0].ask("GET", "after") is None
 
 
 def keyspaces(node):
@@ -235,16 +235,22 @@ def test_keyspaces_are_changed_on_every_node_and_outlive_it():
             node.start()
         cluster.wait_ready()
         wait_until(lambda: [keyspaces(node)[0] for node in nodes] == [3, 3, 3], "all nodes have the keyspaces")
+        cluster.wait_in_sync()
         with nodes[0].connect() as connection:
             nodes[1].kill()
             wait_until(lambda: cluster_info(nodes[0], "gramme_members_reachable") == 2, "it is missed")
-            for command in (("SET", "x", "read-quorum", "2"), ("SET", "x", "read-quorum", "9"), ("DEL", "")):
+            for command in (("SET", "x", "read-quorum", "1"), ("SET", "x", "read-quorum", "9"), ("DEL", "")):
                 try:
                     connection.command("GRAMME.KEYSPACE", *command)
                     assert False, command
                 except ReplyError:
                     pass
             assert keyspaces(nodes[0])[0] == 3
+            wait_until(lambda: cluster_info(nodes[2], "gramme_members_reachable") == 2, "both miss it")
+            assert connection.command("GRAMME.KEYSPACE", "SET", "x", "read-quorum", "3") == "OK"
+        nodes[1].start()
+        cluster.wait_ready()
+        assert "x" in keyspaces(nodes[1])[1]
 
 
 if __name__ == "__main__":

@@ -159,6 +159,19 @@ void leader_answers_wake(struct shard *shard, struct partition partition) {
                          shard->options.deadline_ms, &(struct origin){.kind = ORIGIN_NOBODY});
 }
 
+bool leader_answers_depose(struct shard *shard, struct member_index member) {
+    bool is_deposed = true;
+    for (struct partition partition = {0}; partition.value < ring_partition_count(shard->ring); partition.value++) {
+        if (shard_of_partition(shard, partition) == shard->options.shard_index &&
+            ring_is_owner(shard->ring, partition, shard->self) && ring_is_owner(shard->ring, partition, member) &&
+            logs_may_follow(shard, partition, member)) {
+            leader_answers_wake(shard, partition);
+            is_deposed = false;
+        }
+    }
+    return is_deposed;
+}
+
 void leader_answers_pass_expiries(struct shard *shard, struct partition partition) {
     leader_question_send(shard, partition, (struct leader_question){.kind = QUESTION_PASS_EXPIRIES},
                          shard->options.deadline_ms, &(struct origin){.kind = ORIGIN_NOBODY});
