@@ -206,6 +206,13 @@ static void count_own_write(struct shard *shard, struct view key, const struct c
     versioning_forget_retired(shard, key, copy->record.local.actor);
 }
 
+/* An actor's own copy must have all its dots. It lacks the earlier ones if a flush has removed the draft's base. */
+static struct local_actor actor_after_merge(const struct request_version *version, const struct copy *copy) {
+    const bool has_lost_base =
+        version->after.actor == version->before.actor && copy->record.local.actor != version->before.actor;
+    return has_lost_base ? (struct local_actor){0} : version->after;
+}
+
 /* A delta that a flush has removed counts as written. The holder has used its actor, but has stored nothing. */
 enum storage_status merge_write_from_log(struct shard *shard, struct partition partition, const struct log_write *write,
                                          const struct request *holder) {
@@ -232,7 +239,7 @@ enum storage_status merge_write_from_log(struct shard *shard, struct partition p
         return status == STORAGE_PENDING ? STORAGE_PENDING : STORAGE_ERROR;
     }
     if (holder != NULL && holder->write.version.after.actor != 0) {
-        merge.copy.record.local = holder->write.version.after;
+        merge.copy.record.local = actor_after_merge(&holder->write.version, &merge.copy);
         merge.copy.writer = request_sole_client(holder);
     }
     replica_trace_stored(shard, write->key, &merge.result.object, false);

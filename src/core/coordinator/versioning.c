@@ -166,8 +166,10 @@ bool versioning_assign(struct shard *shard, struct request *request, const struc
     /* A flush between an entry and its merge would leave a gap in the collection's history at every replica. */
     const bool may_leave_gap = request_needs_leader(request) && copy->object.collection != NULL;
     /* A transaction waits for a flush when it commits, not when it locks. */
-    bool awaits_flush =
-        (increments || may_leave_gap) && request->operation.kind != OPERATION_LOCK && flush_is_asked(shard);
+    const bool awaits_flush =
+        request->operation.kind != OPERATION_LOCK &&
+        (((increments || may_leave_gap) && flush_is_asked(shard)) ||
+         (may_leave_gap && flush_is_held(shard) && flush_may_be_missed(shard, request->operation.key)));
     if (awaits_flush || awaits_eviction(shard, request) || !label_is_learnt(shard) ||
         !next_timestamp(shard, request, copy, past->greatest, &version->stamp.time)) {
         request_await_timestamp(shard, request);

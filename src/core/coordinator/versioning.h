@@ -16,7 +16,8 @@ struct retired_actor {
 /* Sets request->write.version. The dot is used up only by versioning_commit(), so the request can still be abandoned.
  *
  * Returns false if the request must wait with WAIT_TIMESTAMP. That happens when the clock has reached its durable
- * bound, when the shard does not know its garbage-collection epoch yet, and to increments during a flush. */
+ * bound, when the shard does not know its garbage-collection epoch yet, and to increments and collections
+ * during a flush. */
 bool versioning_assign(struct shard *shard, struct request *request, const struct copy *copy,
                        const struct effect *effect);
 /* Records in the copy and in the clock that the draft has used the version. */

@@ -107,6 +107,10 @@ void flush_beat(struct shard *shard) {
         flush->asked = 0; /* who asked has given up */
         shard->up.stamp_again(shard);
     }
+    if (flush->undone > 0 && !flush_is_held(shard)) {
+        flush->undone = 0;
+        shard->up.stamp_again(shard);
+    }
 }
 
 /* ---- a shard's answers ---- */
@@ -121,12 +125,12 @@ bool flush_is_asked(const struct shard *shard) {
     return shard->flush->asked > 0 && shard_now(shard).ns < shard->flush->asked_until.ns;
 }
 
-static bool is_undone(const struct shard *shard) {
+bool flush_is_held(const struct shard *shard) {
     return shard->flush->undone > 0 && shard_now(shard).ns < shard->flush->undone_until.ns;
 }
 
 bool flush_was_under_way(const struct shard *shard, uint64_t words) {
-    return flush_is_asked(shard) || is_undone(shard) || shard->flush->words != words;
+    return flush_is_asked(shard) || flush_is_held(shard) || shard->flush->words != words;
 }
 
 bool flush_may_be_missed(const struct shard *shard, struct view key) {
@@ -173,7 +177,7 @@ static void hold(struct shard *shard, uint64_t id, struct hybrid_time time, uint
         return; /* the attempt ends at its deadline */
     }
     flush->asked -= flush->asked > 0 ? 1 : 0;
-    flush->undone = is_undone(shard) ? flush->undone + 1 : 1;
+    flush->undone = flush_is_held(shard) ? flush->undone + 1 : 1;
     flush->undone_until = instant_after_ms(shard_now(shard), FLUSH_ASKED_MS);
     keep_held(flush, time);
     raise_told(flush, databases, time);
@@ -213,6 +217,7 @@ static void do_flush(struct shard *shard, uint64_t id, struct hybrid_time time, 
     shard->flush->undone -= shard->flush->undone > 0 ? 1 : 0;
     everyone_owe(shard, &shard->flush->done, (struct everyone_debt){id, time, databases});
     settle_done(shard);
+    shard->up.stamp_again(shard);
 }
 
 void flush_asked(struct shard *shard, enum question question, uint64_t id, struct hybrid_time time,

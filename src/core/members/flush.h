@@ -96,6 +96,8 @@ void flush_clock_extended(struct shard *shard);
 
 /* An addition has to wait: it cannot be known yet whether what it goes on from will be flushed. */
 bool flush_is_asked(const struct shard *shard);
+/* A floor is known, and will soon remove what lies below it. */
+bool flush_is_held(const struct shard *shard);
 /* Since so many words had come, or still, some shards may have gone by a floor, and others not. */
 bool flush_was_under_way(const struct shard *shard, uint64_t words);
 /* Whether this shard has taken part in a flush of the key's database that others may have finished without it. */
