@@ -286,7 +286,9 @@ static bool stream_reader_is_told(struct loss *loss) {
 
 static void check_aftermath(struct loss *loss) {
     struct feature_run *run = loss->run;
-    if (loss->keys.has_gone_back || loss->items.has_gone_back) {
+    /* With regions, the lag says what eventual keys can lose. */
+    const bool reports_keys = !run->options->has_regions || !plan_checks_eventual_keys(run->options);
+    if ((reports_keys && loss->keys.has_gone_back) || loss->items.has_gone_back) {
         feature_run_describe(run, " lost-writes");
         feature_run_fail(run,
                          all_nodes_say(&run->cluster, true)

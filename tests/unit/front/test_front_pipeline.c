@@ -2,6 +2,7 @@
 
 #include "base/rng.h"
 #include "front/session.h"
+#include "front/state.h"
 
 #include <stdio.h>
 
@@ -25,6 +26,22 @@ static void test_order(void **state) {
     world_release(world, 0);
     expect(world, "*2\r\n$1\r\n1\r\n$1\r\n2\r\n");
     assert_true(session_is_idle(world->session));
+}
+
+/* The first read has used up most of a request's time, so the transaction that repeats the others gets little. */
+static void test_late_rereads_get_one_deadline(void **state) {
+    struct world *world = *state;
+    const struct result recent = {.outcome = OUTCOME_DONE, .unchanged_us = 1};
+    world->front->options.ordering = ORDERING_BULK;
+    world->holds = true;
+    world_send(world, "GET a\r\nGET b\r\nGET c\r\n");
+    world_release(world, 2);
+    world_release(world, 1);
+    world->now.ns += 5 * NS_PER_S;
+    world->front->port.has_leaders = true;
+    front_complete(world->front, world->held[0].token, &recent, world->now, world->wall, &world->arena);
+    assert_int_equal(world->last.kind, OPERATION_PROGRAM);
+    assert_in_range(world->last.deadline_ms, 1, 1000);
 }
 
 static void test_random_order(void **state) {
@@ -701,6 +718,7 @@ int main(void) {
         WORLD_TEST(test_close_while_waiting),
         WORLD_TEST(test_multi),
         WORLD_TEST(test_moved),
+        WORLD_TEST(test_late_rereads_get_one_deadline),
         WORLD_TEST(test_multi_aborts),
         WORLD_TEST(test_multi_in_flight),
         WORLD_TEST(test_long_multi),
