@@ -21,7 +21,7 @@ static bool must_recover_log(const struct shard *shard, struct view key) {
     const struct partition partition = ring_partition_of_key(shard->ring, key);
     const struct acceptor *acceptor = acceptor_of(shard, partition);
     return ring_is_owner(shard->ring, partition, shard->self) && !leader_serves(shard, partition) &&
-           (acceptor == NULL || !list_empty(&acceptor->log.entries));
+           (acceptor == NULL || partition_log_has_entries(&acceptor->log));
 }
 
 static uint32_t eventual_path(const struct shard *shard, const struct operation *operation,

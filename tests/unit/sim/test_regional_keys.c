@@ -285,11 +285,10 @@ static void a_loss_concerns_only_its_region(void **state) {
     const uint64_t revision = core_loss_revision(core_of(rig, R0, 1));
     wipe_and_refill(rig, 1U << R1);
     assert_int_equal(lost_ms(rig, FOUNDERS, "r1"), 0);
-    assert_false(node_has_finding(&rig->cluster.nodes[R0], FINDING_MAJORITY_LOST));
     wipe_and_refill(rig, 3U << R1);
     const uint64_t first_ms = lost_ms(rig, FOUNDERS, "r1");
     assert_true(first_ms > 0 && core_loss_revision(core_of(rig, R0, 1)) != revision);
-    assert_true(node_has_finding(&rig->cluster.nodes[R0], FINDING_MAJORITY_LOST));
+    assert_false(node_has_finding(&rig->cluster.nodes[R0], FINDING_MAJORITY_LOST));
 
     /* Only r0 remembers that r1 has had regional keys. */
     fill(rig, R1, "r1", VIEW("v"));
@@ -297,6 +296,7 @@ static void a_loss_concerns_only_its_region(void **state) {
     wipe_and_refill(rig, NODES_OF_R1);
     const uint64_t second_ms = lost_ms(rig, FOUNDERS, "r1");
     assert_true(second_ms > first_ms);
+    assert_true(node_has_finding(&rig->cluster.nodes[R0], FINDING_MAJORITY_LOST));
 
     rig_crash(rig, FOUNDERS, false);
     rig_start(rig, FOUNDERS);
