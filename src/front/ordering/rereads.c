@@ -91,13 +91,34 @@ static bool has_tracked_read(const struct pending *read) {
     return read != NULL;
 }
 
+/* The second replies are as long as the first, and are copied on their way from the transaction. While other clients
+ * hold little, there is room for replies of any length. */
+static bool has_room_to_reread(struct front *front, const struct session *session) {
+    enum { COPIES = 4 };
+    const struct memory_budget *budget = front->options.memory;
+    if (budget == NULL || session->held_bytes <= MEMORY_LARGE_BYTES) {
+        return true;
+    }
+    const size_t others = reservations_of_others(front, session->backlog.counted_bytes);
+    return others <= budget->tight_bytes / 2 || others + COPIES * session->held_bytes <= budget->tight_bytes;
+}
+
+static void keep_first_replies(struct front *front, struct session *session) {
+    front->statistics.unisolated_reads++;
+    for (struct pending *read = session->head; read != NULL; read = read->next) {
+        blob_give(&front->blobs, &read->arguments);
+    }
+}
+
 void rereads_begin(struct front *front, struct session *session, const struct turn *turn) {
     struct pending *first = session->head;
     if (first->read != READ_OF_SEVERAL_KEYS) {
         blob_give(&front->blobs, &first->arguments);
     }
     struct survey survey = survey_reads(front, session, turn);
-    if (survey.command_count > 0) {
+    if (survey.command_count > 0 && !has_room_to_reread(front, session)) {
+        keep_first_replies(front, session);
+    } else if (survey.command_count > 0) {
         struct pending *pending = pending_begin_ahead(front, session, &rereads_kind);
         pending->protocol = first->protocol;
         pending->tracking = has_tracked_read(first) ? PENDING_TRACKS_READS : PENDING_UNTRACKED;

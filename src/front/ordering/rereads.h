@@ -6,7 +6,8 @@
  * may have missed a write that came before it. The reads behind that command are then repeated in one transaction, and
  * so is the command itself if it reads several keys. Their replies are held back meanwhile, and then replaced.
  *
- * If the transaction exceeds a limit, the first replies stand. If it meets a fault, the reads get an error. */
+ * If the transaction would exceed a limit or the memory budget, the first replies stand. If it meets a fault, the reads
+ * get an error. */
 #ifndef GRAMME_FRONT_ORDERING_REREADS_H
 #define GRAMME_FRONT_ORDERING_REREADS_H
 
