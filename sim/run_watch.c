@@ -239,20 +239,41 @@ static void check_freed(struct run *run, const struct trace_record *record) {
     }
 }
 
+/* Returns the latest operation that is still pending and began before `later`, which may be NULL; or NULL. */
+static struct op_record *earlier_pending(struct run *run, struct op_record *later) {
+    enum { OPERATION_MS_MAX = 10 * 1000 };
+    struct history *history = &run->history;
+    for (size_t i = later != NULL ? (size_t)(later - history->operations) : history->count; i > 0; i--) {
+        struct op_record *operation = &history->operations[i - 1];
+        if (instant_after_ms(operation->start, OPERATION_MS_MAX).ns < run->world.now.ns) {
+            return NULL;
+        }
+        if (operation->outcome == OP_PENDING) {
+            return operation;
+        }
+    }
+    return NULL;
+}
+
 /* A commit whose batch has failed is finished from its record, key by key. */
 static void note_merged(struct run *run, const struct key_record *key) {
-    enum { OPERATION_MS_MAX = 10 * 1000 };
     struct history *history = &run->history;
     if (key == NULL || key->part != PART_PAIR || key->is_apart || !faults_are_recent(&run->cluster, history)) {
         return;
     }
-    for (size_t i = history->count; i > 0; i--) {
-        struct op_record *operation = &history->operations[i - 1];
-        if (instant_after_ms(operation->start, OPERATION_MS_MAX).ns < run->world.now.ns) {
-            return;
-        }
-        operation->may_be_from_record |=
-            operation->outcome == OP_PENDING && (operation->key == key->twin || &history->keys[operation->key] == key);
+    for (struct op_record *operation = NULL; (operation = earlier_pending(run, operation)) != NULL;) {
+        operation->may_be_from_record |= operation->key == key->twin || &history->keys[operation->key] == key;
+    }
+}
+
+/* A transaction that commits outside the log is not isolated during a fault, whatever its quorums are. */
+static void note_outside_log(struct run *run, struct view name) {
+    const struct key_record *key = history_find_key(&run->history, name);
+    if (key == NULL || key->part == PART_NONE || !faults_are_recent(&run->cluster, &run->history)) {
+        return;
+    }
+    for (struct op_record *operation = NULL; (operation = earlier_pending(run, operation)) != NULL;) {
+        operation->is_outside_log |= operation_is_on(&run->history, operation, key);
     }
 }
 
@@ -261,6 +282,7 @@ static void note_prepared(struct run *run, const struct node *node, const struct
     if (key == NULL) {
         return;
     }
+    key->regions |= key->regions != 0 ? 1U << node->region : 0; /* a transaction may lock it in another region */
     struct prepared_delta *prepared = &key->prepared[node->region];
     if (record->kind == TRACE_PREPARED_DELTA) {
         *prepared = (struct prepared_delta){run->world.now, record->object->context.greatest};
@@ -276,6 +298,9 @@ static void watch(void *watcher, struct sim_shard *shard, const struct trace_rec
     struct node *node = shard->node;
     if (world_traces(&run->world)) {
         trace_line(&run->world, node->index, record);
+    }
+    if (record->kind == TRACE_SLOPPY || record->kind == TRACE_REDO_DELTA) {
+        note_outside_log(run, record->key);
     }
     if (record->kind == TRACE_SLOPPY) {
         note_sloppy(run, record->key);

@@ -191,7 +191,9 @@ static enum excuse excuse_for_torn(const struct history *history, const struct o
     }
     excuse = excuse_for_half_done(history, writer);
     writer->is_half_done = excuse != EXCUSE_NONE;
-    return excuse;
+    const bool overlaps = writer->end.ns >= read->start.ns;
+    return excuse == EXCUSE_NONE && overlaps && (read->is_outside_log || writer->is_outside_log) ? EXCUSE_KEY_BY_KEY
+                                                                                                 : excuse;
 }
 
 static bool check_snapshot(struct check *check, uint32_t index) {

@@ -29,7 +29,7 @@ enum excuse {
 
     /* Single events. */
     EXCUSE_PAUSED_NODE, /* no reply came from a paused node */
-    EXCUSE_KEY_BY_KEY,  /* a replica has part of an atomic batch, because of repair, a redo record or low memory */
+    EXCUSE_KEY_BY_KEY,  /* part of a transaction shows, because of repair, low memory or a commit outside the log */
     EXCUSE_PURGE_WAITS, /* a tombstone is still there because clocks disagree, or a scrub has just found a loss */
     EXCUSE_STALE_USERS, /* a node has not heard of a change of users yet */
 

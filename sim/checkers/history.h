@@ -105,6 +105,7 @@ struct op_record {
     bool is_in_lost_region; /* it had not certainly left a region that was destroyed */
     bool has_left_region;   /* as WAIT or `write-scope all-regions` has confirmed */
     bool is_excused;
+    bool is_outside_log;     /* one of its keys had a sloppy request or a redo record while it ran, after a fault */
     bool may_be_from_record; /* a redo record was merged into its keys while it ran, after a fault */
     bool is_half_done;       /* a write in doubt that was found on some of its keys only */
 };

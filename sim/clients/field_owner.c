@@ -125,6 +125,17 @@ static void note_expired_may_be_gone(struct field_owner *owner) {
     }
 }
 
+/* A field that has expired stays expired when the clocks are set back. */
+static void read_clocks(struct field_owner *owner, const struct cluster *cluster) {
+    const struct clock_range clocks = corrected_clocks(cluster);
+    if (clocks.fastest_ms < owner->clocks.fastest_ms) {
+        owner->clocks.fastest_ms += (cluster->world->now.ns - owner->clocks_read_at.ns) / NS_PER_MS;
+        note_expired_may_be_gone(owner);
+    }
+    owner->clocks = clocks;
+    owner->clocks_read_at = cluster->world->now;
+}
+
 /* The client's node computes the reply by its own clock, so only a hash that is live on every clock is surely gone. */
 static void check_del(struct field_owner *owner, const struct resp_reply *reply) {
     check_exists(owner, reply);
@@ -204,7 +215,7 @@ static void ask(struct line_client *client, struct buffer *request) {
     for (uint64_t draw = rng_below(rng, WEIGHTS); draw >= owner->verb->weight; owner->verb++) {
         draw -= owner->verb->weight;
     }
-    owner->clocks = corrected_clocks(client->cluster);
+    read_clocks(owner, client->cluster);
     /* A hash with two fields often ends. */
     owner->field = (uint32_t)rng_below(rng, owner->key % 3 == 0 ? 2 : OWNED_FIELDS);
     owner->written.value++;

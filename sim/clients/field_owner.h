@@ -12,7 +12,7 @@ enum { OWNED_FIELDS = 12 };
 struct owned_field {
     int64_t value;          /* 0: it is not stored. An expired field shows again if a clock is set back */
     uint64_t expires_at_ms; /* 0: never */
-    bool may_be_gone;       /* it may have expired before a DEL or a RENAME */
+    bool may_be_gone;       /* it may have expired before a DEL, a RENAME or a clock step */
 };
 
 struct field_owner {
@@ -28,6 +28,7 @@ struct field_owner {
     struct owned_field written;
     bool is_transaction;
     struct clock_range clocks; /* covers every node's clock since the request began */
+    struct instant clocks_read_at;
 };
 
 void field_owner_init(struct field_owner *owner, struct feature_run *run, struct rng *rng, uint32_t index);

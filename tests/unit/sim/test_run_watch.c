@@ -38,6 +38,16 @@ static void a_sloppy_request_or_a_skipped_read_excuses_nothing_without_a_fault(v
     assert_int_equal(run->history.keys[0].windows.open, EXCUSE_BIT(SLOPPY_QUORUM) | EXCUSE_BIT(UNREAD));
 }
 
+static void a_transaction_outside_the_log_loses_its_isolation_only_after_a_fault(void **state) {
+    struct run *run = *state;
+    const size_t index = history_begin(&run->history, OP_COUNT_UP, 0, 0, run->world.now);
+    report(run, TRACE_SLOPPY);
+    assert_false(run->history.operations[index].is_outside_log);
+    inject_fault(run);
+    report(run, TRACE_SLOPPY);
+    assert_true(run->history.operations[index].is_outside_log);
+}
+
 static void a_hint_excuses_only_reads_of_one_replica(void **state) {
     struct run *run = *state;
     run->plan.reads_one = true;
@@ -122,6 +132,7 @@ static void a_key_that_converges_during_a_read_remembers_its_region(void **state
 int main(void) {
     const struct CMUnitTest tests[] = {
         WITH_CLUSTER(a_sloppy_request_or_a_skipped_read_excuses_nothing_without_a_fault),
+        WITH_CLUSTER(a_transaction_outside_the_log_loses_its_isolation_only_after_a_fault),
         WITH_CLUSTER(a_hint_excuses_only_reads_of_one_replica),
         WITH_CLUSTER(a_live_node_may_be_marked_dead_only_after_a_fault_of_its_link),
         WITH_CLUSTER(a_last_read_may_repair_only_after_an_expiry_or_a_purge),
