@@ -61,11 +61,20 @@ void resending_begin(struct shard *shard, struct relay *relay) {
     relay_start_over(shard, relay, late);
 }
 
+/* A copy that works and is then refused reports progress, which must not keep the request alive for ever. */
+static bool has_time_for_copy(struct shard *shard, struct relay *relay) {
+    if (relay->met_refusal) {
+        const uint64_t limit_ms = DEADLINES_MOST * (uint64_t)shard->options.deadline_ms + relay->distance_ms;
+        return relay_left_ms(shard, relay) > 0 && !shard_has_elapsed(shard, relay->began, limit_ms);
+    }
+    return relay_left_ms(shard, relay) > 0 || renew_deadline(shard, relay);
+}
+
 /* The answer waits for the deadline even without a majority, because an earlier copy can be applied until then. */
 void resending_wait(struct shard *shard, struct relay *relay, uint32_t pause_ms) {
     ENSURE(relay_is_resending(relay) && relay->is_uncertain);
     relay_close(shard, relay, UINT64_MAX);
-    if (relay_left_ms(shard, relay) > 0 || (!relay->met_refusal && renew_deadline(shard, relay))) {
+    if (has_time_for_copy(shard, relay)) {
         relay_rest(shard, relay, (uint32_t)min_u64(pause_ms, relay_left_ms(shard, relay)));
     } else if (!sloppy_repeats_set(shard, relay)) {
         relay_give_up(shard, relay);
