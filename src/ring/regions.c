@@ -38,6 +38,10 @@ enum region_state ring_region_state(const struct ring *ring, struct region regio
     return is_filling ? REGION_FILLING : REGION_EMPTY;
 }
 
+bool ring_region_is_leaving(const struct ring *ring, struct region region) {
+    return ring->fold.phase == RING_JOINT && ring->fold.regions[region.value].other.member_count == 0;
+}
+
 uint32_t ring_region_configured_replicas(const struct ring *ring, struct region region) {
     const struct fold_region *placed = &ring->fold.regions[region.value];
     bool has_only_other = placed->read.member_count == 0 && placed->other.member_count > 0;

@@ -7,10 +7,12 @@
 #include "consensus/leader.h"
 #include "consensus/log_store.h"
 #include "consensus/merging.h"
+#include "consensus/open_logs.h"
 #include "consensus/pre_vote.h"
 #include "consensus/stream.h"
 #include "links/lane.h"
 #include "links/progress.h"
+#include "ring/regions.h"
 #include "shared/shard_state.h"
 
 enum { RECEIPT_MS = 10000, SWEEP_MS = 1000, KEPT_BUFFER_BYTES = 64 * 1024 };
@@ -254,6 +256,20 @@ bool logs_may_follow(const struct shard *shard, struct partition partition, stru
            term_compare(&acceptor->promise, &acceptor->log.head.term) != 0;
 }
 
+/* A region that leaves hands off only its stores, and can elect no leader after this phase. */
+static bool takes_log_along(const struct shard *shard) {
+    const struct acceptors *acceptors = shard->acceptors;
+    if (!ring_region_is_leaving(shard->ring, ring_region_of(shard->ring, shard->self))) {
+        return false;
+    }
+    LIST_FOR_EACH (const struct acceptor, acceptor, open, &acceptors->open) {
+        if (open_log_is_orphaned(shard, acceptor->partition)) {
+            return true;
+        }
+    }
+    return acceptors->wanted + acceptors->loading > 0;
+}
+
 /* At rest no phase waits for the answer. */
 uint64_t logs_oldest_ring_version(const struct shard *shard) {
     uint64_t oldest = ring_version(shard->ring);
@@ -261,7 +277,7 @@ uint64_t logs_oldest_ring_version(const struct shard *shard) {
     for (uint32_t i = 0; ring_phase(shard->ring) != RING_REST && (leader = terms_next(shard, &i)) != NULL;) {
         oldest = leader->voters.ring != NULL ? min_u64(oldest, ring_version(leader->voters.ring)) : oldest;
     }
-    return oldest;
+    return takes_log_along(shard) ? min_u64(oldest, ring_version(shard->ring) - 1) : oldest;
 }
 
 void logs_figures(const struct shard *shard, const struct figure_list *list) {

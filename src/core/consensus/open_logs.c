@@ -29,7 +29,8 @@ bool open_log_is_orphaned(const struct shard *shard, struct partition partition)
     }
     return member_index_equal(leader, shard->self)
                ? !leader_serves(shard, partition)
-               : !peer_is_alive(shard, leader) || shard->peers[leader.value].run != term->run;
+               : !peer_is_alive(shard, leader) || !peer_still_answers(shard, leader, partition) ||
+                     shard->peers[leader.value].run != term->run;
 }
 
 bool open_log_has_transaction(const struct shard *shard, struct partition partition) {
