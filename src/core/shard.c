@@ -293,6 +293,7 @@ static struct shard_calls calls_up(void) {
                                 .keyspaces_changed = keyspaces_changed,
                                 .switch_has_reached = equalizing_has_reached,
                                 .depose_member = leader_answers_depose,
+                                .oldest_unshipped_entry = open_logs_oldest_unshipped,
                                 .expiry_changed = expiry_queue_changed,
                                 .adopt = adopt};
 }

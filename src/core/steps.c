@@ -1,6 +1,5 @@
 /* The steps of a shard, apart from those of its links (core/shard.h). */
 #include "base/numbers.h"
-#include "consensus/open_logs.h"
 #include "coordinator/coordinator.h"
 #include "consensus/logs.h"
 #include "consensus/vote_copies.h"
@@ -111,7 +110,7 @@ void shard_beat(struct shard *shard, struct alarm *alarm) {
     tick_leaders(shard);
     exchange_beat(shard);
     if (shipping_is_on(shard)) {
-        shipping_tick(shard, open_logs_oldest_unshipped(shard), advance_all_have_drained(shard));
+        shipping_tick(shard, advance_all_have_drained(shard));
         shard_report_shipping(shard);
     }
     readiness_update(shard);

@@ -108,7 +108,7 @@ bool shipping_hand_off(struct shard *shard, struct partition partition, struct r
     return to->is_active && sync_schedule_hand_off(shard, to, partition);
 }
 
-void shipping_tick(struct shard *shard, struct instant oldest_entry, bool all_know_ring) {
+void shipping_tick(struct shard *shard, bool all_know_ring) {
     if (!shipping_is_on(shard)) {
         return;
     }
@@ -120,8 +120,7 @@ void shipping_tick(struct shard *shard, struct instant oldest_entry, bool all_kn
     shipped_operations_tick(shard, &shard->shipping->operations);
     syncs_tick(shard);
     sync_schedule_tick(shard, all_know_ring);
-    shard->shipping->may_have_orphans = oldest_entry.ns == UNSHIPPED_SINCE_UNKNOWN;
-    unshipped_report(shard, oldest_entry);
+    unshipped_report(shard, shard->up.oldest_unshipped_entry(shard));
 }
 
 void shipping_peer_lost(struct shard *shard, struct member_index member) {
@@ -131,7 +130,6 @@ void shipping_peer_lost(struct shard *shard, struct member_index member) {
     struct destination *to = &shard->shipping->destinations[ring_region_of(shard->ring, member).value];
     if (ring_is_local(shard->ring, member)) {
         shard->shipping->neighbour_lost_at = shard_now(shard);
-        shard->shipping->may_have_orphans = true;
         unshipped_inherit(shard, member);
         inbox_peer_lost(shard, member);
     } else if (to->is_active) {
@@ -194,8 +192,7 @@ struct shipping_progress shipping_progress_to(const struct shard *shard, struct 
         return (struct shipping_progress){0};
     }
     return (struct shipping_progress){
-        .unshipped_since = shard->shipping->may_have_orphans ? (struct instant){UNSHIPPED_SINCE_UNKNOWN}
-                                                             : destination_unshipped_since(to),
+        .unshipped_since = earliest(destination_unshipped_since(to), shard->up.oldest_unshipped_entry(shard)),
         .backlog_bytes =
             to->outbox.queues[OUTBOX_AWAITED].bytes + to->outbox.queues[OUTBOX_WRITES].bytes + to->unshipped.bytes,
     };

@@ -55,9 +55,7 @@ void shipping_figures(const struct shard *shard, const struct figure_list *list)
 void shipping_release(struct shard *shard);
 /* At the start, and whenever the ring has changed. */
 void shipping_adopt(struct shard *shard);
-/* `oldest_entry` is when the oldest log entry began that is not shipped yet: 0 if there is none, or
- * UNSHIPPED_SINCE_UNKNOWN. */
-void shipping_tick(struct shard *shard, struct instant oldest_entry, bool all_know_ring);
+void shipping_tick(struct shard *shard, bool all_know_ring);
 void shipping_peer_lost(struct shard *shard, struct member_index member);
 void shipping_partition_lost(struct shard *shard, struct partition partition);
 void shipping_receive(struct shard *shard, const struct source *source, uint8_t kind, struct view body);

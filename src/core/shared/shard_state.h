@@ -53,6 +53,8 @@ struct shard_calls {
     bool (*switch_has_reached)(struct shard *shard, const struct message_question *message);
     /* Has other leaders elected where that member may lead. Returns true when none is needed (consensus/logs.h). */
     bool (*depose_member)(struct shard *shard, struct member_index member);
+    /* Since when a log has had a write that other regions need, and that is not being shipped; or 0. */
+    struct instant (*oldest_unshipped_entry)(const struct shard *shard);
     /* Whether this replica's log has a write of the key (consensus/open_logs.h). */
     bool (*log_writes_key)(const struct shard *shard, struct view key);
     /* What kept requests from stamping may be over. */
