@@ -293,6 +293,14 @@ static void note_prepared(struct run *run, const struct node *node, const struct
     }
 }
 
+static void note_repair(struct run *run, const struct trace_record *record) {
+    count_repair(run, record);
+    if (record->kind == TRACE_REPAIRED || record->kind == TRACE_SYNCED || record->kind == TRACE_HINTED ||
+        record->kind == TRACE_HINT_HOME || record->is_repair) {
+        history_find_key(&run->history, record->key)->mended = run->world.now;
+    }
+}
+
 static void watch(void *watcher, struct sim_shard *shard, const struct trace_record *record) {
     struct run *run = watcher;
     struct node *node = shard->node;
@@ -341,11 +349,7 @@ static void watch(void *watcher, struct sim_shard *shard, const struct trace_rec
     } else if (record->kind == TRACE_DAMAGED) {
         note_given_up(run, record->key);
     }
-    count_repair(run, record);
-    if (record->kind == TRACE_REPAIRED || record->kind == TRACE_SYNCED || record->kind == TRACE_HINTED ||
-        record->kind == TRACE_HINT_HOME || record->is_repair) {
-        history_find_key(&run->history, record->key)->mended = run->world.now;
-    }
+    note_repair(run, record);
     if (record->kind == TRACE_STORED || record->kind == TRACE_STAMPED || record->kind == TRACE_EXPIRY_SET) {
         note_stamps(run, record);
     }
