@@ -107,7 +107,7 @@ static bool is_much_cheaper(const struct flow *flow) {
 }
 
 static bool has_patient_clients(const struct run_queue *queue) {
-    return queue->patience_ns == RUN_PATIENCE_MAX_MS * NS_PER_MS;
+    return queue->patience_ns >= RUN_PATIENCE_MAX_MS * NS_PER_MS;
 }
 
 static bool may_pass_window(const struct flow *flow) {
@@ -381,11 +381,16 @@ void run_queue_release(struct run_queue *queue) {
     timers_release(&queue->waiting.flows);
 }
 
+/* An operator who has set a long deadline has clients that wait that long. */
+static uint64_t longest_patience_ns(const struct run_queue *queue) {
+    return (queue->is_stopping ? STOPPING_PATIENCE_MS : max_u64(RUN_PATIENCE_MAX_MS, queue->deadline_ms)) * NS_PER_MS;
+}
+
 void run_queue_tick(struct run_queue *queue) {
     /* A bulk load on a few connections uses all the time that it can get, and that is no overload. */
     const bool has_backlog =
         queue->waiting.flows.size + queue->ready.flows.size > BACKLOG_FLOWS_MAX + queue->background.active;
-    const uint64_t patience_max_ns = (queue->is_stopping ? STOPPING_PATIENCE_MS : RUN_PATIENCE_MAX_MS) * NS_PER_MS;
+    const uint64_t patience_max_ns = longest_patience_ns(queue);
     queue->backlogs = queue->backlogs << 1 | (has_backlog ? 1 : 0);
     queue->departures <<= 1;
     queue->favours = FAVOURS_PER_TICK;
@@ -460,9 +465,9 @@ static struct flow *choose_next(struct run_queue *queue) {
 static struct window_bound window_bound(const struct run_queue *queue) {
     const uint64_t deadline_ms = max_u64(queue->deadline_ms, DEADLINE_MS_MIN);
     const uint64_t first_ns = WINDOW_FIRST_NS * deadline_ms / DEADLINE_MS_MIN;
-    return (struct window_bound){.latency_ns = min_u64(queue->patience_ns, deadline_ms * NS_PER_MS) / 2,
-                                 .first_ns =
-                                     first_ns * (queue->patience_ns / NS_PER_US) / (RUN_PATIENCE_MAX_MS * 1000ULL)};
+    const uint64_t patience_ns = min_u64(queue->patience_ns, RUN_PATIENCE_MAX_MS * NS_PER_MS);
+    return (struct window_bound){.latency_ns = min_u64(patience_ns, deadline_ms * NS_PER_MS) / 2,
+                                 .first_ns = first_ns * (patience_ns / NS_PER_US) / (RUN_PATIENCE_MAX_MS * 1000ULL)};
 }
 
 static void update_window(struct run_queue *queue) {

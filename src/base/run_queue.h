@@ -25,7 +25,7 @@ enum {
     RUN_SLICE_NS = 250000,
     RUN_TURN_NS = 1000000, /* for all slices of one turn */
     RUN_PATIENCE_MIN_MS = 100,
-    RUN_PATIENCE_MAX_MS = 5000,
+    RUN_PATIENCE_MAX_MS = 5000, /* unless the deadline is longer */
     /* A client that closes without waiting for a reply, or closes only its own direction, does so sooner. */
     RUN_GIVING_UP_MIN_MS = 20,
     RUN_COMMANDS_MIN = 3, /* fit into a usual window whatever they cost, so that their waits overlap */

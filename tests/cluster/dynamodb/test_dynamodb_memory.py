@@ -90,7 +90,8 @@ def test_large_items_in_one_bucket():
         put(node, "files", [item(n, text=TEXT) for n in range(16)])
         keys = [item(n) for n in range(16)]
         read = {"RequestItems": {"files": {"Keys": keys, "ConsistentRead": True, "ProjectionExpression": "id"}}}
-        assert all(len(reply["Responses"]["files"]) == 16 for reply in send_at_once(node, "BatchGetItem", [read] * 80))
+        for reply in send_at_once(node, "BatchGetItem", [read] * 80):
+            assert "Responses" in reply and len(reply["Responses"]["files"]) == 16, reply
 
         gets = [{"Get": {"TableName": "files", "Key": key}} for key in keys]
         assert len(call(node, "TransactGetItems", TransactItems=gets[:10])["Responses"]) == 10

@@ -292,6 +292,17 @@ static void only_single_commands_are_refused(void **state) {
     }
 }
 
+static void a_command_may_wait_for_a_whole_long_deadline(void **state) {
+    (void)state;
+    model.queue.deadline_ms = 20000;
+    pass_ms(200);
+    add_clients(400, "app", 100 * NS_PER_MS, 0);
+    pass_ms(19900);
+    assert_int_equal(model.queue.refused, 0);
+    pass_ms(200);
+    assert_true(model.queue.refused > 0);
+}
+
 static void a_turn_ends_when_its_time_is_used(void **state) {
     (void)state;
     struct flow *flow = &add_clients(1, "app", LIGHT_NS, 0)->flow;
@@ -398,6 +409,7 @@ int main(void) {
         TEST(a_client_that_was_quiet_does_not_wait_for_the_whole_crowd),
         TEST(one_process_that_ends_gets_nobody_else_refused),
         TEST(only_single_commands_are_refused),
+        TEST(a_command_may_wait_for_a_whole_long_deadline),
         TEST(a_turn_ends_when_its_time_is_used),
         TEST(only_long_turns_narrow_the_window),
         TEST(requests_that_stay_unread_narrow_the_window_further),
