@@ -71,7 +71,7 @@ void expiry_time_rely_on(struct shard *shard, struct leader *leader, const struc
     if (part != NULL && (part->flags & PART_HAS_EXPIRED) != 0 && part->form == PART_HEADER &&
         orset_header_decode(part->bytes, &shard->scratch, &header)) {
         const struct ttl ended = registers_ttl(&header.state.registers).ended.ttl;
-        if (ended.at.ms > expiry_time_rewound_from(&leader_log(leader)->head, ended.stamp).ms) {
+        if (!expiry_time_has_passed(&leader_log(leader)->head, ended.at, ended.stamp)) {
             raise_time(shard, leader, ended.at);
         }
     }
@@ -119,6 +119,10 @@ struct wall_time expiry_time_rewound_from(const struct log_head *head, struct hy
         }
     }
     return (struct wall_time){0};
+}
+
+bool expiry_time_has_passed(const struct log_head *head, struct wall_time expiry, struct hybrid_time written) {
+    return expiry.ms <= head->time.ms || expiry.ms <= expiry_time_rewound_from(head, written).ms;
 }
 
 /* An element with a timestamp before the log's time would count as expired with its collection. */

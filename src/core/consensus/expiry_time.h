@@ -42,6 +42,8 @@ void expiry_time_rewind(struct shard *shard, struct log_head *head);
 void expiry_time_tick(struct shard *shard, void (*wake_leader)(struct shard *shard, struct partition partition));
 /* The time of the first rewind after a write with that timestamp, or 0. */
 struct wall_time expiry_time_rewound_from(const struct log_head *head, struct hybrid_time written);
+/* Whether the log's time has reached the expiry, now or before a rewind that came after the write of that TTL. */
+bool expiry_time_has_passed(const struct log_head *head, struct wall_time expiry, struct hybrid_time written);
 /* Every new write must have a later timestamp than this. */
 struct hybrid_time expiry_time_floor(const struct log_head *head);
 

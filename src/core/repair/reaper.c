@@ -2,6 +2,7 @@
 
 #include "base/mutant.h"
 #include "consensus/acceptor.h"
+#include "consensus/expiry_time.h"
 #include "consensus/leader.h"
 #include "links/lane.h"
 #include "links/member_space.h"
@@ -224,7 +225,7 @@ static bool is_as_meant(struct shard *shard, enum proof_aim aim, const struct pr
         return digest_equal(stable_point_claim(shard, key->key, copy), key->what);
     }
     if (aim == PROOF_EXPIRED) {
-        return key->what.low != 0 && stable_point_hidden_before(shard, &copy->object).ms >= key->what.low;
+        return key->what.low != 0 && stable_point_ended_ttl(shard, &copy->object).cutoff.ms >= key->what.low;
     }
     if (aim == PROOF_FOLDS) {
         const struct fold fold = due_fold(shard, &copy->object);
@@ -254,17 +255,23 @@ static enum storage_status load_same(struct shard *shard, const struct message_p
     return is_as_meant(shard, message->aim, key, ret_copy) ? STORAGE_FOUND : STORAGE_ABSENT;
 }
 
-/* A leader with a slow clock could still serve or renew a linearizable key whose expiry is after the log's time. */
-static bool awaits_leaders_time(const struct shard *shard, const struct message_proof *message,
-                                const struct proof_key *key, const struct object *object) {
+/* The expiry that a purge, or the freeing of hidden elements, would make final. */
+static struct ttl expiry_to_prove(struct shard *shard, enum proof_aim aim, const struct object *object) {
+    return aim == PROOF_EXPIRED ? stable_point_ended_ttl(shard, object)
+                                : (struct ttl){.stamp = object_greatest_time(object), .at = due_last_expiry(object)};
+}
+
+/* A leader with a slow clock could still serve or renew a linearizable key whose expiry the log has not passed. */
+static bool awaits_leaders_time(struct shard *shard, const struct message_proof *message, const struct proof_key *key,
+                                const struct object *object) {
     const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, key->key);
     if (!keyspace_is_linearizable(keyspace) || !leader_of_key_is_local(shard, keyspace, key->key) ||
         (message->aim != PROOF_REAPS && message->aim != PROOF_EXPIRED)) {
         return false;
     }
     const struct acceptor *acceptor = acceptor_of(shard, message->partition);
-    const uint64_t expiry_ms = message->aim == PROOF_REAPS ? due_last_expiry(object).ms : key->what.low - 1;
-    return acceptor == NULL || acceptor->log.head.time.ms < expiry_ms;
+    const struct ttl expiry = expiry_to_prove(shard, message->aim, object);
+    return acceptor == NULL || !expiry_time_has_passed(&acceptor->log.head, expiry.at, expiry.stamp);
 }
 
 static void on_prove(struct shard *shard, const struct source *source, const struct message_proof *message) {
@@ -293,7 +300,9 @@ static void on_prove(struct shard *shard, const struct source *source, const str
         if (status == STORAGE_PENDING) {
             candidates_park(shard, source, MESSAGE_PROVE, message, &key, on_loaded);
         } else if (status == STORAGE_FOUND && awaits_leaders_time(shard, message, &key, &copy.object)) {
-            needs_leader = true;
+            /* The leader passes only the expiries that are older than the margin. */
+            const struct wall_time expiry = expiry_to_prove(shard, message->aim, &copy.object).at;
+            needs_leader = needs_leader || expiry.ms + DUE_MARGIN_MS <= shard_wall(shard).ms;
         } else if (status == STORAGE_FOUND && is_allowed) {
             message_add_proof(&proven, &key);
             count++;
@@ -573,7 +582,7 @@ static void take_copy(struct shard *shard, struct partition partition, uint64_t 
         collection_work_add(shard, partition, key, WORK_TIDY);
     }
     if (due_part_has_expired(object)) {
-        const struct digest cutoff = {.low = stable_point_hidden_before(shard, object).ms};
+        const struct digest cutoff = {.low = stable_point_ended_ttl(shard, object).cutoff.ms};
         propose(shard, partition, key, PROOF_EXPIRED, cutoff, (struct hybrid_time){0});
     }
     if (due_has_fields_to_reclaim(shard, object)) {

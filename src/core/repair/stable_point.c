@@ -81,11 +81,13 @@ struct digest stable_point_claim(struct shard *shard, struct view key, const str
     return claim;
 }
 
-struct wall_time stable_point_hidden_before(struct shard *shard, const struct object *object) {
+struct ttl stable_point_ended_ttl(struct shard *shard, const struct object *object) {
     struct orset_header header;
     bool has_header =
         object->collection != NULL && orset_header_decode(object->collection->bytes, &shard->scratch, &header);
-    return has_header ? registers_hidden_before(&header.state.registers) : (struct wall_time){0};
+    return has_header && registers_hidden_before(&header.state.registers).ms != 0
+               ? registers_ttl(&header.state.registers).ended.ttl
+               : (struct ttl){0};
 }
 
 bool stable_point_drop_expired(struct shard *shard, struct partition partition, struct view key,

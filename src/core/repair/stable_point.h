@@ -3,6 +3,7 @@
 #ifndef GRAMME_CORE_REPAIR_STABLE_POINT_H
 #define GRAMME_CORE_REPAIR_STABLE_POINT_H
 
+#include "orset/ttl_claims.h"
 #include "replica/replica.h"
 
 /* What the replicas compare: the object, and what it would become. */
@@ -12,8 +13,8 @@ bool stable_point_forget(struct shard *shard, struct partition partition, struct
                          struct object *ret_object);
 
 /* Expired elements have a proof of their own, which a busy collection passes too: only the time before which it hides
- * its elements must hold. This returns that time, or 0. */
-struct wall_time stable_point_hidden_before(struct shard *shard, const struct object *object);
+ * its elements must hold. This returns the TTL whose cutoff is that time, or zeros. */
+struct ttl stable_point_ended_ttl(struct shard *shard, const struct object *object);
 bool stable_point_drop_expired(struct shard *shard, struct partition partition, struct view key,
                                const struct copy *copy, struct wall_time cutoff);
 
