@@ -198,6 +198,8 @@ void plan_keyspaces(const struct run_plan *plan, struct rng *rng, struct keyspac
     first->primary_read_quorum = primary;
     first->primary_write_quorum = primary;
     if (plan->reads_one || plan->replica_count == 1) {
+        /* Default quorums would rise when a region with more replicas joins. */
+        first->is_read_quorum_fixed = first->is_write_quorum_fixed = true;
         first->read_quorum = 1;
         first->write_quorum = (uint8_t)plan->replica_count;
         first->primary_read_quorum = primary == WRITE_QUORUM ? 1 : 0;
