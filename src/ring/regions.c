@@ -39,7 +39,9 @@ enum region_state ring_region_state(const struct ring *ring, struct region regio
 }
 
 bool ring_region_is_leaving(const struct ring *ring, struct region region) {
-    return ring->fold.phase == RING_JOINT && ring->fold.regions[region.value].other.member_count == 0;
+    const struct fold_region *placed = &ring->fold.regions[region.value];
+    return (ring->fold.phase == RING_JOINT && placed->other.member_count == 0) ||
+           (ring->fold.phase == RING_COMMITTED && placed->read.member_count == 0);
 }
 
 uint32_t ring_region_configured_replicas(const struct ring *ring, struct region region) {

@@ -34,7 +34,7 @@ bool ring_has_regions(const struct ring *ring);
 uint8_t ring_region_count(const struct ring *ring);
 const char *ring_region_name(const struct ring *ring, struct region region);
 enum region_state ring_region_state(const struct ring *ring, struct region region);
-/* Whether the region has no replicas after the present phase, which is then JOINT. */
+/* Whether the phase is JOINT or COMMITTED, and the region has no replicas after the change. */
 bool ring_region_is_leaving(const struct ring *ring, struct region region);
 /* N, whether or not the region has that many members. */
 uint32_t ring_region_configured_replicas(const struct ring *ring, struct region region);

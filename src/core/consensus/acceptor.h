@@ -69,8 +69,9 @@ struct acceptors {
     uint32_t loading;
     struct wall_time latest_time; /* no log has a later one; see expiry_time_tick() */
     struct instant checks_times_at;
-    struct buffer image; /* see acceptor_image() */
-    struct alarm run;    /* calls logs_run(); it is scheduled while that has work */
+    struct instant adopted_at; /* when the ring last changed */
+    struct buffer image;       /* see acceptor_image() */
+    struct alarm run;          /* calls logs_run(); it is scheduled while that has work */
 };
 
 /* NULL unless the acceptor is READY. The partition may be any number. */

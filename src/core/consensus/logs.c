@@ -65,6 +65,7 @@ static void hand_over_if_unfit(struct shard *shard, struct leader *leader) {
 
 void logs_adopt(struct shard *shard) {
     struct leader *leader;
+    shard->acceptors->adopted_at = shard_now(shard);
     log_store_adopt(shard);
     for (uint32_t i = 0; (leader = terms_next(shard, &i)) != NULL;) {
         hand_over_if_unfit(shard, leader);
@@ -256,14 +257,25 @@ bool logs_may_follow(const struct shard *shard, struct partition partition, stru
            term_compare(&acceptor->promise, &acceptor->log.head.term) != 0;
 }
 
-/* A region that leaves hands off only its stores, and can elect no leader after this phase. */
+static bool has_entry_of_earlier_ring(const struct shard *shard, const struct partition_log *log) {
+    for (const struct log_entry *entry = NULL; (entry = partition_log_next(log, entry)) != NULL;) {
+        if (entry->is_inherited || entry->since.ns <= shard->acceptors->adopted_at.ns) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A region that leaves hands off only its stores, and can elect no leader after JOINT. The writes of that phase are
+ * stored before they are acknowledged (coordinator/extra_copies.h), so only earlier entries must be retired. */
 static bool takes_log_along(const struct shard *shard) {
     const struct acceptors *acceptors = shard->acceptors;
-    if (!ring_region_is_leaving(shard->ring, ring_region_of(shard->ring, shard->self))) {
+    if (ring_phase(shard->ring) != RING_JOINT ||
+        !ring_region_is_leaving(shard->ring, ring_region_of(shard->ring, shard->self))) {
         return false;
     }
     LIST_FOR_EACH (const struct acceptor, acceptor, open, &acceptors->open) {
-        if (open_log_is_orphaned(shard, acceptor->partition)) {
+        if (open_log_is_orphaned(shard, acceptor->partition) || has_entry_of_earlier_ring(shard, &acceptor->log)) {
             return true;
         }
     }

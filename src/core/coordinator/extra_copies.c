@@ -3,6 +3,7 @@
 #include "base/numbers.h"
 #include "coordinator/quorum.h"
 #include "coordinator/write_scope.h"
+#include "ring/regions.h"
 #include "shared/shard_state.h"
 
 bool extra_copies_are_local(const struct shard *shard, const struct operation *write) {
@@ -10,7 +11,8 @@ bool extra_copies_are_local(const struct shard *shard, const struct operation *w
     const uint32_t replicas = ring_replica_count(shard->ring);
     const uint64_t nodes = min_u64(operation_write_quorum(write, keyspace), replicas);
     const bool is_read_anywhere = keyspace->read_quorum == 1 && nodes == replicas && replicas > 1;
-    return !keyspace_is_linearizable(keyspace) && (nodes > majority_of(replicas) || is_read_anywhere);
+    return !keyspace_is_linearizable(keyspace) && (nodes > majority_of(replicas) || is_read_anywhere ||
+                                                   ring_region_is_leaving(shard->ring, ring_home(shard->ring)));
 }
 
 bool extra_copies_are_needed(const struct shard *shard, const struct operation *write) {

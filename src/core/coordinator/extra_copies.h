@@ -1,6 +1,7 @@
 /* A log commits a write at a majority of the replicas, which merge it a little later. That is too little if W or PW is
- * larger, if reads of one replica must see the write, or if other regions must have it. The committed delta is then
- * also written to W nodes like a sloppy one (merge_write.h), and the reply waits for that. */
+ * larger, if reads of one replica must see the write, or if other regions must have it. It is also too little in a
+ * region that is leaving, which hands off only its stores, and may have no leader again after a crash. The committed
+ * delta is then also written to W nodes like a sloppy one (merge_write.h), and the reply waits for that. */
 #ifndef GRAMME_CORE_COORDINATOR_EXTRA_COPIES_H
 #define GRAMME_CORE_COORDINATOR_EXTRA_COPIES_H
 
