@@ -263,7 +263,8 @@ static enum storage_status write_record(void *self, enum storage_family of, stru
                                    SEAL_BYTES + record.size, durability);
     seal_write(to, record, entry->node.hash);
     object_buffer_write(&store->objects, entry, record, store->group.number);
-    if (record.size > 0 && record.size <= WRITE_THROUGH_BYTES_MAX) {
+    /* Only a start reads vote records and log records. */
+    if (record.size > 0 && record.size <= WRITE_THROUGH_BYTES_MAX && !storage_holds_votes(partition)) {
         (void)record_cache_put(&store->cache, &name, blob_view(&entry->record));
     } else {
         record_cache_remove(&store->cache, &name);

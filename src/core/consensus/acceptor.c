@@ -9,6 +9,8 @@
 enum { LINGER_MS = 2000 };
 /* Larger entries are retired without delay, because each checkpoint stores those that are left. */
 enum { IDLE_ENTRY_BYTES_MAX = 4096 };
+/* A report of its own costs two more sections, and under load most partitions have another write within this time. */
+enum { IDLE_REPORTS_PER_TICK = 16, IDLE_REPORT_MS = 500 };
 
 struct acceptor *acceptor_of(const struct shard *shard, struct partition partition) {
     struct acceptor *all = shard->acceptors->of;
@@ -43,11 +45,21 @@ struct view acceptor_image(struct shard *shard, const struct acceptor *acceptor)
 }
 
 void acceptor_note_activity(struct shard *shard, struct acceptor *acceptor) {
-    list_remove_if_linked(&acceptor->open);
-    if (partition_log_has_entries(&acceptor->log)) {
-        acceptor->lingers_from = instant_after_ms(shard_now(shard), LINGER_MS);
-        list_push_back(&shard->acceptors->open, &acceptor->open);
+    struct acceptors *acceptors = shard->acceptors;
+    if (!partition_log_has_entries(&acceptor->log)) {
+        list_remove_if_linked(&acceptor->open);
+        return;
     }
+    acceptor->lingers_from = instant_after_ms(shard_now(shard), LINGER_MS);
+    acceptors->first_lingering.ns = min_u64(acceptors->first_lingering.ns, acceptor->lingers_from.ns);
+    if (!list_node_linked(&acceptor->open)) {
+        list_push_back(&acceptors->open, &acceptor->open);
+    }
+}
+
+static void hold_epoch(struct shard *shard, struct acceptor *acceptor, uint64_t epoch) {
+    acceptor->stored.oldest_epoch = min_u64(acceptor->stored.oldest_epoch, epoch);
+    shard->acceptors->oldest_epoch = min_u64(shard->acceptors->oldest_epoch, epoch);
 }
 
 /* A flush must remove the log's writes and all after a rewind, even if their leader has lost its clock. */
@@ -69,7 +81,7 @@ void acceptor_replace_log(struct shard *shard, struct acceptor *acceptor, const 
     acceptor->commit = 0;
     acceptor->retired = 0;
     partition_log_replace(&acceptor->log, image, shard_now(shard));
-    acceptor->stored.oldest_epoch = min_u64(acceptor->stored.oldest_epoch, partition_log_oldest_epoch(&acceptor->log));
+    hold_epoch(shard, acceptor, partition_log_oldest_epoch(&acceptor->log));
     observe_head(shard, &acceptor->log.head);
     acceptor_note_activity(shard, acceptor);
 }
@@ -81,7 +93,7 @@ bool acceptor_apply(struct shard *shard, struct acceptor *acceptor, struct view 
     }
     partition_log_apply(&acceptor->log, &change, bytes, shard_now(shard));
     if (change.kind == LOG_PREPARE || change.writes.size > 0) {
-        acceptor->stored.oldest_epoch = min_u64(acceptor->stored.oldest_epoch, change.epoch);
+        hold_epoch(shard, acceptor, change.epoch);
     }
     observe_head(shard, &acceptor->log.head);
     acceptor_note_activity(shard, acceptor);
@@ -100,12 +112,23 @@ void acceptor_report_at_tick(struct shard *shard, struct acceptor *acceptor) {
     if (!list_node_linked(&acceptor->unreported)) {
         list_push_back(&shard->acceptors->unreported_idle, &acceptor->unreported);
         acceptor->is_report_due = false;
+        acceptor->idle_since = shard_now(shard);
     }
 }
 
 void acceptor_report_merges(struct shard *shard, struct acceptor *acceptor) {
     (acceptor->log.entry_bytes > IDLE_ENTRY_BYTES_MAX ? acceptor_mark_unreported : acceptor_report_at_tick)(shard,
                                                                                                             acceptor);
+}
+
+void acceptors_release_idle_reports(struct shard *shard) {
+    uint32_t count = 0;
+    LIST_FOR_EACH_SAFE (struct acceptor, acceptor, unreported, &shard->acceptors->unreported_idle) {
+        if (++count > IDLE_REPORTS_PER_TICK && !shard_has_elapsed(shard, acceptor->idle_since, IDLE_REPORT_MS)) {
+            return;
+        }
+        acceptor_mark_unreported(shard, acceptor);
+    }
 }
 
 void acceptors_schedule(struct shard *shard) {

@@ -53,6 +53,7 @@ struct acceptor {
     struct list_node open;       /* it has entries */
     struct list_node mergeable;  /* merging.h has more to do in the next step */
     struct list_node unreported; /* the leader does not know its positions */
+    struct instant idle_since;   /* when it entered `unreported_idle` */
     bool is_report_due;          /* it is in `unreported`, and not in `unreported_idle` */
     bool has_followed;           /* its log has been a leader's, or its own term's, since this process began */
     bool is_merging;             /* further up the stack */
@@ -63,8 +64,11 @@ struct acceptors {
     struct log_memory memory;
     struct list open;
     struct list mergeable;
-    struct list unreported;      /* the next log record reports them */
-    struct list unreported_idle; /* nobody waits for their reports, which the next tick sends */
+    struct list unreported;         /* the next log record reports them */
+    struct list unreported_idle;    /* nobody waits for their reports, which a tick sends */
+    struct instant first_lingering; /* no open log has an earlier `lingers_from` */
+    uint64_t oldest_epoch;          /* no log has an earlier `stored.oldest_epoch` */
+    bool has_failed_merges;         /* since the last tick */
     uint32_t wanted;
     uint32_t loading;
     struct wall_time latest_time; /* no log has a later one; see expiry_time_tick() */
@@ -92,10 +96,13 @@ bool acceptor_apply(struct shard *shard, struct acceptor *acceptor, struct view 
 void acceptor_note_activity(struct shard *shard, struct acceptor *acceptor);
 /* Its positions are reported when the next log record is durable. */
 void acceptor_mark_unreported(struct shard *shard, struct acceptor *acceptor);
-/* Likewise after the next tick. In a busy partition, the report of a later change makes that one unnecessary. */
+/* Likewise after a tick. In a busy partition, the report of a later change makes that one unnecessary. */
 void acceptor_report_at_tick(struct shard *shard, struct acceptor *acceptor);
 /* It has merged entries. That news waits for the tick unless they are large. */
 void acceptor_report_merges(struct shard *shard, struct acceptor *acceptor);
+
+/* Marks some of the reports that wait for a tick as due. */
+void acceptors_release_idle_reports(struct shard *shard);
 
 /* Makes logs_run() follow at the end of this turn, so that it covers all that has arrived by then. */
 void acceptors_schedule(struct shard *shard);

@@ -13,7 +13,7 @@ enum {
     CHECK_MS = 20,         /* also how long the fastest followers get, before all are asked */
     RETRY_MS = 100,        /* between further questions */
     RETIRED_NEWS_MS = 100, /* in a busy partition, the next change takes that news along */
-    RETIRE_RETRY_MS = 300, /* a follower syncs its merges within a tick */
+    RETIRE_RETRY_MS = 800, /* a follower reports its merges sooner */
     HURRIED_BYTES = 1024 * 1024,
     RECEIPT_BYTES_PER_LOG = 16 * 1024 * 1024,
 };
@@ -27,6 +27,12 @@ static void mark_busy(struct shard *shard, struct leader *leader) {
     }
     if (!timer_is_scheduled(&leaders->check.timer)) {
         timers_schedule(&shard->timers, &leaders->check.timer, instant_after_ms(shard_now(shard), CHECK_MS));
+    }
+}
+
+static void mark_retiring(struct shard *shard, struct leader *leader) {
+    if (!list_node_linked(&leader->retiring)) {
+        list_push_back(&shard->leaders->retiring, &leader->retiring);
     }
 }
 
@@ -254,7 +260,7 @@ static void advance_retired(struct shard *shard, struct leader *leader) {
     acceptor->retired = max_u64(acceptor->retired, min_u64(agreed(leader, POSITION_MERGED, acceptor->retired), merged));
     if (merging_drop_retired(shard, acceptor)) {
         leader->news |= NEWS_RETIRED | (is_hurried ? NEWS_FOR_ALL : 0);
-        mark_busy(shard, leader);
+        mark_retiring(shard, leader);
     }
     if (is_hurried && leader->news != 0) {
         term_schedule(shard, leader);
@@ -425,27 +431,39 @@ static void ask_all_again(struct shard *shard, struct leader *leader, uint64_t p
 }
 
 static void check_progress(struct shard *shard, struct leader *leader) {
-    const struct partition_log *log = leader_log(leader);
-    const uint64_t limit_ms =
-        (uint64_t)TERM_PATIENCE_DEADLINES * shard->options.deadline_ms + progress_pace_ms(log->entry_bytes);
-    const bool may_retry = shard_now(shard).ns >= leader->retries_at.ns;
-    if (leader_awaits_majority(leader)) {
-        if (!can_reach_majority(shard, leader)) {
-            term_end_without_majority(shard, leader);
-        } else if (shard_has_elapsed(shard, leader->moved_at, limit_ms)) {
-            term_end(shard, leader);
-        } else if (may_retry) {
-            ask_all_again(shard, leader, RETRY_MS);
-        }
-    } else if ((leader->news & NEWS_RETIRED) != 0) {
+    const uint64_t limit_ms = (uint64_t)TERM_PATIENCE_DEADLINES * shard->options.deadline_ms +
+                              progress_pace_ms(leader_log(leader)->entry_bytes);
+    if (!leader_awaits_majority(leader)) {
+        list_remove(&leader->busy);
+        mark_retiring(shard, leader);
+    } else if (!can_reach_majority(shard, leader)) {
+        term_end_without_majority(shard, leader);
+    } else if (shard_has_elapsed(shard, leader->moved_at, limit_ms)) {
+        term_end(shard, leader);
+    } else if (shard_now(shard).ns >= leader->retries_at.ns) {
+        ask_all_again(shard, leader, RETRY_MS);
+    }
+}
+
+static void check_retirement(struct shard *shard, struct leader *leader) {
+    if ((leader->news & NEWS_RETIRED) != 0) {
         if (shard_has_elapsed(shard, leader->sent_at, RETIRED_NEWS_MS)) {
             leader->news |= NEWS_COMMITTED;
             term_schedule(shard, leader);
         }
-    } else if (list_empty(&log->entries)) {
-        list_remove(&leader->busy);
-    } else if (may_retry && shard_has_elapsed(shard, leader->moved_at, RETIRE_RETRY_MS)) {
+    } else if (list_empty(&leader_log(leader)->entries)) {
+        list_remove(&leader->retiring);
+    } else if (shard_now(shard).ns >= leader->retries_at.ns &&
+               shard_has_elapsed(shard, leader->moved_at, RETIRE_RETRY_MS)) {
         ask_all_again(shard, leader, RETIRE_RETRY_MS);
+    }
+}
+
+void leaders_check_retirement(struct shard *shard) {
+    LIST_FOR_EACH_SAFE (struct leader, leader, retiring, &shard->leaders->retiring) {
+        if (leader_owns_log(leader) && !leader_awaits_majority(leader)) {
+            check_retirement(shard, leader);
+        }
     }
 }
 

@@ -65,5 +65,7 @@ void leader_take_ack(struct shard *shard, struct member_index from, const struct
 void leaders_on_ack(struct shard *shard, const struct source *source, struct view body);
 /* Repeats what seems to be lost, and ends the terms that make no progress. */
 void leaders_check_progress(struct shard *shard, struct alarm *alarm);
+/* At each tick. Asks for overdue reports of merges, and tells the followers of idle partitions what is retired. */
+void leaders_check_retirement(struct shard *shard);
 
 #endif

@@ -119,6 +119,10 @@ static void checkpoint(struct shard *shard) {
             return;
         }
     }
+    shard->acceptors->oldest_epoch = UINT64_MAX;
+    LIST_FOR_EACH (const struct acceptor, acceptor, open, &shard->acceptors->open) {
+        shard->acceptors->oldest_epoch = min_u64(shard->acceptors->oldest_epoch, acceptor->stored.oldest_epoch);
+    }
     const uint32_t kept_slots = load_disk_is_full(&shard->load) ? 0 : store->next_slot;
     while (store->stored_slots > kept_slots &&
            storage->remove(storage->self, STORAGE_HINTS, storage_votes_of((struct partition){0}),
@@ -352,12 +356,5 @@ void log_store_tick(struct shard *shard) {
 
 uint64_t log_store_oldest_epoch(const struct shard *shard) {
     const struct acceptors *acceptors = shard->acceptors;
-    uint64_t oldest = acceptors->wanted + acceptors->loading > 0 ? 0 : UINT64_MAX;
-    LIST_FOR_EACH (const struct acceptor, acceptor, open, &acceptors->open) {
-        oldest = min_u64(oldest, acceptor->stored.oldest_epoch);
-    }
-    LIST_FOR_EACH (const struct acceptor, acceptor, stored.outdated, &shard->log_store->outdated) {
-        oldest = min_u64(oldest, acceptor->stored.oldest_epoch);
-    }
-    return oldest;
+    return acceptors->wanted + acceptors->loading > 0 ? 0 : acceptors->oldest_epoch;
 }

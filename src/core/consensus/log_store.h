@@ -37,7 +37,8 @@ void log_store_adopt(struct shard *shard);
 void log_store_remove(struct shard *shard, struct partition partition);
 /* Goes on loading, and makes a checkpoint if one is due. */
 void log_store_tick(struct shard *shard);
-/* The oldest epoch of an entry, or UINT64_MAX if there is none. It is 0 while records are being read. */
+/* The oldest epoch of an entry since the last checkpoint, or UINT64_MAX if there was none. It is 0 while records are
+ * being read. */
 uint64_t log_store_oldest_epoch(const struct shard *shard);
 
 /* The log has had these changes after that index, which must be reported. This and the next two take effect with

@@ -29,6 +29,7 @@ void logs_init(struct shard *shard, const struct leader_host *host) {
     struct acceptors *acceptors = shard->acceptors;
     acceptors->memory.blobs = &shard->blobs;
     acceptors->run.ring = on_run;
+    acceptors->oldest_epoch = UINT64_MAX;
     map_init(&acceptors->memory.origins, 0);
     list_init(&acceptors->open);
     list_init(&acceptors->mergeable);
@@ -38,6 +39,7 @@ void logs_init(struct shard *shard, const struct leader_host *host) {
     shard->leaders->check.ring = leaders_check_progress;
     list_init(&shard->leaders->ready);
     list_init(&shard->leaders->busy);
+    list_init(&shard->leaders->retiring);
     log_store_init(shard);
     streams_init(shard);
 }
@@ -207,18 +209,36 @@ static void tick_leaders(struct shard *shard, bool sweeps) {
 }
 
 /* A leader that cannot merge a write would keep its key locked for ever, so another replica must lead. */
-static void tick_open_logs(struct shard *shard, void (*wake_leader)(struct shard *shard, struct partition partition)) {
-    struct list *open = &shard->acceptors->open;
-    LIST_FOR_EACH (struct acceptor, acceptor, open, open) {
+static void retry_failed_merges(struct shard *shard) {
+    if (!shard->acceptors->has_failed_merges) {
+        return;
+    }
+    shard->acceptors->has_failed_merges = false;
+    LIST_FOR_EACH (struct acceptor, acceptor, open, &shard->acceptors->open) {
         if (merging_retry(shard, acceptor) && leader_owns_log(leader_find(shard, acceptor->partition))) {
             leader_step_aside(shard, acceptor->partition);
         }
     }
-    struct acceptor *first;
-    while ((first = ITEM_OF(list_first(open), struct acceptor, open)) != NULL &&
-           first->lingers_from.ns <= shard_now(shard).ns) {
-        acceptor_note_activity(shard, first);
-        wake_leader(shard, first->partition);
+}
+
+/* Waking a leader can change the list of open logs. */
+static void wake_lingering_logs(struct shard *shard,
+                                void (*wake_leader)(struct shard *shard, struct partition partition)) {
+    struct acceptors *acceptors = shard->acceptors;
+    if (shard_now(shard).ns < acceptors->first_lingering.ns) {
+        return;
+    }
+    size_t count;
+    const struct partition *partitions = open_logs_find(shard, &count);
+    acceptors->first_lingering.ns = UINT64_MAX;
+    for (size_t i = 0; i < count; i++) {
+        struct acceptor *acceptor = &acceptors->of[partitions[i].value];
+        if (acceptor->lingers_from.ns <= shard_now(shard).ns) {
+            acceptor_note_activity(shard, acceptor);
+            wake_leader(shard, acceptor->partition);
+        } else {
+            acceptors->first_lingering.ns = min_u64(acceptors->first_lingering.ns, acceptor->lingers_from.ns);
+        }
     }
 }
 
@@ -232,11 +252,11 @@ void logs_tick(struct shard *shard, void (*wake_leader)(struct shard *shard, str
         wake_idle_logs(shard, wake_leader);
     }
     tick_leaders(shard, sweeps);
-    tick_open_logs(shard, wake_leader);
+    leaders_check_retirement(shard);
+    retry_failed_merges(shard);
+    wake_lingering_logs(shard, wake_leader);
     expiry_time_tick(shard, wake_leader);
-    LIST_DRAIN (struct acceptor, acceptor, unreported, &shard->acceptors->unreported_idle) {
-        acceptor_mark_unreported(shard, acceptor);
-    }
+    acceptors_release_idle_reports(shard);
     if (!list_empty(&shard->acceptors->unreported)) {
         log_store_ask_for_sync(shard);
     }

@@ -177,6 +177,7 @@ void term_finish(struct shard *shard, struct leader *leader) {
     }
     timers_cancel(&shard->timers, &leader->round.alarm.timer);
     list_remove_if_linked(&leader->busy);
+    list_remove_if_linked(&leader->retiring);
     term_set_current(shard, leader, false);
     term_call_waiters(shard, &leader->awaiting_commit, false);
     term_call_waiters(shard, &leader->awaiting_confirmation, false);

@@ -113,6 +113,7 @@ struct leader {
     uint64_t moved_probe;    /* `probe` at that time */
     struct instant retries_at;
     struct list_node busy;
+    struct list_node retiring;
 
     bool is_current;
     uint32_t equal_roots;   /* the voters that have shown this replica's Merkle root under these voters */
@@ -139,7 +140,8 @@ struct leaders {
     const struct leader_host *host;
     struct leader **of; /* by partition; NULL until this shard's first election */
     struct list ready;
-    struct list busy; /* they wait for followers */
+    struct list busy;     /* they wait for a commit or a confirmation, or have done so until lately */
+    struct list retiring; /* their followers may have entries left */
     struct alarm check;
     struct instant sweeps_at; /* for old receipts */
     struct buffer change;     /* scratch space */
