@@ -82,9 +82,11 @@ static bool hear_each_other(const struct guests *guests, const struct node *node
     uint64_t heard_ns = least_ns(ns_since(guests, guests->heard[node->index][other->index]),
                                  ns_since(guests, guests->heard[other->index][node->index]));
     uint64_t awake_ns = least_ns(ns_since(guests, node->resumed), ns_since(guests, other->resumed));
+    /* A node can need longer than HEARD_MS to find a peer of another region unreachable. */
+    const bool is_cut_off = guests->cluster->network.links[other->region][node->region].is_down;
     return known_ns > linked_ns + TOLD_MS * NS_PER_MS ||
-           least_ns(known_ns, least_ns(heard_ns, awake_ns)) >
-               HEARD_MS * NS_PER_MS + queued_ns(guests, node) + queued_ns(guests, other);
+           (!is_cut_off && least_ns(known_ns, least_ns(heard_ns, awake_ns)) >
+                               HEARD_MS * NS_PER_MS + queued_ns(guests, node) + queued_ns(guests, other));
 }
 
 static bool could_know_better(const struct guests *guests, const struct node *node, const struct guest_user *user) {
