@@ -12,7 +12,6 @@
 #include "consensus/stream.h"
 #include "links/lane.h"
 #include "links/progress.h"
-#include "ring/regions.h"
 #include "shared/shard_state.h"
 
 enum { RECEIPT_MS = 10000, SWEEP_MS = 1000, KEPT_BUFFER_BYTES = 64 * 1024 };
@@ -286,14 +285,8 @@ static bool has_entry_of_earlier_ring(const struct shard *shard, const struct pa
     return false;
 }
 
-/* A region that leaves hands off only its stores, and can elect no leader after JOINT. The writes of that phase are
- * stored before they are acknowledged (coordinator/extra_copies.h), so only earlier entries must be retired. */
-static bool takes_log_along(const struct shard *shard) {
+bool logs_have_earlier_writes(const struct shard *shard) {
     const struct acceptors *acceptors = shard->acceptors;
-    if (ring_phase(shard->ring) != RING_JOINT ||
-        !ring_region_is_leaving(shard->ring, ring_region_of(shard->ring, shard->self))) {
-        return false;
-    }
     LIST_FOR_EACH (const struct acceptor, acceptor, open, &acceptors->open) {
         if (open_log_is_orphaned(shard, acceptor->partition) || has_entry_of_earlier_ring(shard, &acceptor->log)) {
             return true;
@@ -309,7 +302,7 @@ uint64_t logs_oldest_ring_version(const struct shard *shard) {
     for (uint32_t i = 0; ring_phase(shard->ring) != RING_REST && (leader = terms_next(shard, &i)) != NULL;) {
         oldest = leader->voters.ring != NULL ? min_u64(oldest, ring_version(leader->voters.ring)) : oldest;
     }
-    return takes_log_along(shard) ? min_u64(oldest, ring_version(shard->ring) - 1) : oldest;
+    return oldest;
 }
 
 void logs_figures(const struct shard *shard, const struct figure_list *list) {

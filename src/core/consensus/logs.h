@@ -36,9 +36,10 @@ void logs_check_leader(struct shard *shard, struct partition partition);
 /* Whether, as far as this replica knows, an entry that only that member has could still be committed. If this is false
  * at all other replicas, a majority has a log whose term is greater than every term that the member has won. */
 bool logs_may_follow(const struct shard *shard, struct partition partition, struct member_index member);
-/* The oldest ring version that a candidate or a leader uses, or the present one. In a region that is leaving, a log
- * counts as an earlier one if it has no leader, or has entries from before the present ring. */
+/* The oldest ring version that a candidate or a leader uses, or the present one. */
 uint64_t logs_oldest_ring_version(const struct shard *shard);
+/* Whether a log may have an entry that was added before the present ring, or under an earlier leader. */
+bool logs_have_earlier_writes(const struct shard *shard);
 /* How long a receipt is kept if its origin does not close it. */
 uint64_t logs_receipt_lifetime_ms(const struct shard *shard);
 void logs_figures(const struct shard *shard, const struct figure_list *list);

@@ -7,6 +7,7 @@
 #include "members/council.h"
 #include "members/member_records.h"
 #include "members/roster.h"
+#include "ring/regions.h"
 #include "shared/shard_state.h"
 
 void advance_init(struct shard *shard) {
@@ -128,8 +129,11 @@ static void hear_members(struct shard *shard) {
 
 /* ---- the next phase ---- */
 
-static bool is_owner_to_come(const struct shard *shard, struct member_index member) {
-    return ring_phase(shard->ring) == RING_JOINT && ring_is_in_other(shard->ring, member);
+/* The members of a leaving region report `filled` when their stores have the writes of their logs. */
+static bool must_report_filled(const struct shard *shard, struct member_index member) {
+    return ring_phase(shard->ring) == RING_JOINT &&
+           (ring_is_in_other(shard->ring, member) ||
+            ring_region_is_leaving(shard->ring, ring_region_of(shard->ring, member)));
 }
 
 static void look_at_all(struct shard *shard) {
@@ -202,7 +206,7 @@ static bool is_late(const struct shard *shard, struct member_index member) {
     uint64_t version = roster_version(shard);
     const struct message_report *of = &shard->advance->of[member.value];
     bool is_clean = ring_phase(shard->ring) != RING_SETTLING || of->clean >= version;
-    bool is_filled = !advance_all_have_drained(shard) || !is_owner_to_come(shard, member) || of->filled >= version;
+    bool is_filled = !advance_all_have_drained(shard) || !must_report_filled(shard, member) || of->filled >= version;
     return ring_is_awaited(shard->ring, member) && (of->drained < version || !is_clean || !is_filled);
 }
 

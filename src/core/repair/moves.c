@@ -2,6 +2,7 @@
 
 #include "base/mutant.h"
 #include "base/numbers.h"
+#include "consensus/logs.h"
 #include "links/lane.h"
 #include "members/advance.h"
 #include "members/keyspaces.h"
@@ -238,6 +239,17 @@ static uint32_t shares_left(const struct shard *shard) {
     return shares;
 }
 
+/* A region that leaves hands off only its stores, and can elect no leader after JOINT. The writes of that phase are
+ * stored before they are acknowledged (coordinator/extra_copies.h), so only earlier entries must be retired. That is no
+ * part of draining, because a leader may need the vote of a replica that catches up only afterwards. */
+static bool is_ready_to_commit(const struct shard *shard) {
+    if (ring_region_is_leaving(shard->ring, ring_region_of(shard->ring, shard->self))) {
+        return !logs_have_earlier_writes(shard);
+    }
+    return shard->moves->filled == shard->moves->to_fill && shard->informed->withheld_count == 0 &&
+           (shipping_partitions_to_fill(shard) == 0 || MUTANT(REGION_SERVES_UNFILLED));
+}
+
 void moves_beat(struct shard *shard, uint64_t oldest) {
     struct moves *moves = shard->moves;
     uint64_t version = roster_version(shard);
@@ -253,8 +265,7 @@ void moves_beat(struct shard *shard, uint64_t oldest) {
     if (ring_phase(shard->ring) == RING_JOINT && advance_all_have_drained(shard) &&
         shard->advance->own.filled < version) {
         fill(shard);
-        if (moves->filled == moves->to_fill && shard->informed->withheld_count == 0 &&
-            (shipping_partitions_to_fill(shard) == 0 || MUTANT(REGION_SERVES_UNFILLED))) {
+        if (is_ready_to_commit(shard)) {
             ask_barrier(shard);
         }
     } else if (ring_phase(shard->ring) == RING_SETTLING && shard->advance->own.clean < version && has_left_all(shard)) {
