@@ -79,6 +79,9 @@ void node_submit_to_disk(struct sim_shard *shard) {
     struct node *node = shard->node;
     struct cluster *cluster = node->cluster;
     struct memory_leaf_operation operation;
+    if (shard_may_delay_writes(shard->shard)) {
+        store_allow_delay(shard->store);
+    }
     store_end_turn(shard->store);
     while (memory_leaf_next_operation(shard->port, &operation)) {
         struct disk_operation *under_way = pool_take(&cluster->operation_pool);

@@ -35,6 +35,9 @@ struct instant shard_next_deadline(const struct shard *shard);
  * whose timers are exact need not call these. */
 bool shard_awaits_end_of_turn(const struct shard *shard);
 void shard_end_turn(struct shard *shard, struct moment moment);
+/* Whether this turn's writes without durability may join a later batch. That holds from a merge of a log's entry until
+ * the next tick, because the log has the entry, and its next record probably follows soon. */
+bool shard_may_delay_writes(const struct shard *shard);
 /* Work is left for the next turn, so the driver should poll its sockets without waiting. */
 bool shard_has_ready_work(const struct shard *shard);
 /* A turn has taken `took_ns`, of which the thread has worked for `work_ns`. Long turns slow the admission of commands.

@@ -174,6 +174,10 @@ bool shard_awaits_end_of_turn(const struct shard *shard) {
            (shard_has_ready_work(shard) && run_queue_has_time(&shard->load.queue));
 }
 
+bool shard_may_delay_writes(const struct shard *shard) {
+    return shard->acceptors->has_merged;
+}
+
 bool shard_has_ready_work(const struct shard *shard) {
     return run_queue_has_work(&shard->load.queue);
 }

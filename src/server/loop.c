@@ -459,6 +459,9 @@ static void loop_turn(struct loop *loop) {
             shard_end_turn(loop->shard, loop_step(loop));
         }
         loop_flush_early(loop);
+        if (shard_may_delay_writes(loop->shard)) {
+            store_allow_delay(loop->store);
+        }
         store_end_turn(loop->store);
         cache_budget_end_turn(&loop->allocations, loop->store, loop->node->config->memory_limit_bytes);
         /* What was written at once is answered in this turn. */

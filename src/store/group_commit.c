@@ -158,6 +158,12 @@ enum storage_status group_commit_barrier(struct group_commit *group, enum durabi
     return token == 0 ? STORAGE_PENDING : group_commit_ask(group, durability, token);
 }
 
+bool group_commit_can_wait(const struct group_commit *group) {
+    enum { WAITING_BYTES_MAX = 16 * 1024 };
+    return group->durability == DURABILITY_NONE && buffer_size(&group->tokens.own) == 0 &&
+           buffer_size(&group->tokens.aside) == 0 && buffer_size(&group->batch.entries) < WAITING_BYTES_MAX;
+}
+
 uint64_t group_commit_end_turn(struct group_commit *group) {
     if (group->failed || !is_collecting(group) || group->flight_count == FLIGHTS) {
         return 0;

@@ -69,6 +69,8 @@ enum storage_status group_commit_ask_aside(struct group_commit *group, uint64_t 
 /* Asks for the token when all that was written so far is as durable as asked. */
 enum storage_status group_commit_barrier(struct group_commit *group, enum durability durability, uint64_t token);
 
+/* Whether the batch is small, and none of its writes has asked for durability or for an event. */
+bool group_commit_can_wait(const struct group_commit *group);
 /* Submits the batch, if there is one and not too many are under way. Returns as group_commit_complete(). */
 uint64_t group_commit_end_turn(struct group_commit *group);
 /* The leaf's completion. Returns the number of the batch that rests in the leaf now, and all before it, or 0. */

@@ -28,6 +28,7 @@ struct store {
     struct buffer leaf_key; /* scratch */
     uint32_t atomic_depth;  /* of begin_atomic() */
     bool was_behind;        /* at the outermost begin_atomic() */
+    bool may_delay;         /* see store_allow_delay() */
     size_t turn_read_bytes;
     uint64_t hits;
     uint64_t misses;
@@ -724,13 +725,20 @@ bool store_next_event(struct store *store, struct store_event *ret_event) {
     }
 }
 
+void store_allow_delay(struct store *store) {
+    store->may_delay = true;
+}
+
 void store_end_turn(struct store *store) {
     if (buffer_size(&store->summary_entries) > 0 && !store->group.failed) {
         summary_log_put(&store->group.batch, store->options.shard_index, &store->summary_checksum,
                         buffer_view(&store->summary_entries));
     }
     buffer_clear(&store->summary_entries);
-    settle(store, group_commit_end_turn(&store->group));
+    if (!store->may_delay || !group_commit_can_wait(&store->group) || !list_empty(&store->bulks.all)) {
+        settle(store, group_commit_end_turn(&store->group));
+    }
+    store->may_delay = false;
     bulks_end_turn(&store->bulks);
     object_buffer_end_turn(&store->objects);
     record_cache_end_turn(&store->cache);

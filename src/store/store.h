@@ -59,6 +59,8 @@ bool store_next_event(struct store *store, struct store_event *ret_event);
 /* Ends a turn: submits what was written as one batch, forgets answers held for the turn, brings the buffer back to its
  * budget. Durability `interval` and `none` of a batch: the strongest asked by any of its writes. */
 void store_end_turn(struct store *store);
+/* Lets the next store_end_turn() keep a small batch that nobody waits for, so that it joins a later one. */
+void store_allow_delay(struct store *store);
 
 size_t store_cache_bytes(const struct store *store);
 /* Sets the record cache's budget, up to `buffer_bytes`, and frees what is over it. This is safe within a step. */

@@ -68,6 +68,7 @@ struct acceptors {
     struct list unreported_idle;    /* nobody waits for their reports, which a tick sends */
     struct instant first_lingering; /* no open log has an earlier `lingers_from` */
     uint64_t oldest_epoch;          /* no log has an earlier `stored.oldest_epoch` */
+    bool has_merged;                /* since the last tick */
     bool has_failed_merges;         /* since the last tick */
     uint32_t wanted;
     uint32_t loading;

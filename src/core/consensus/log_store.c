@@ -1,12 +1,20 @@
 #include "consensus/log_store.h"
 
 #include "base/numbers.h"
+#include "replica/label.h"
 #include "replica/replica.h"
 #include "shared/shard_state.h"
 #include "upgrade/old_votes.h"
 #include "wire/vote_record.h"
 
-enum { LOADS_MAX = 64, CHECKPOINT_MS = 1000, KEPT_BUFFER_BYTES = 256 * 1024 };
+enum { LOADS_MAX = 64, KEPT_BUFFER_BYTES = 256 * 1024 };
+/* See checkpoint_is_due(). */
+enum {
+    CHECKPOINT_MS_MIN = 1000,
+    CHECKPOINT_MS_MAX = 10000,
+    CHEAP_CHECKPOINT_LOGS = 16,
+    BYTES_PER_CHECKPOINTED_LOG = 4096
+};
 /* Log records take at most this fraction of the free disk space. */
 enum { FREE_SPACE_DIVISOR = 32 };
 
@@ -26,7 +34,14 @@ void log_store_release(struct shard *shard) {
 static void mark_outdated(struct log_store *store, struct acceptor *acceptor) {
     if (!list_node_linked(&acceptor->stored.outdated)) {
         list_push_back(&store->outdated, &acceptor->stored.outdated);
+        store->outdated_count++;
     }
+}
+
+static void mark_stored(struct log_store *store, struct acceptor *acceptor) {
+    store->outdated_count -= list_node_linked(&acceptor->stored.outdated) ? 1 : 0;
+    list_remove_if_linked(&acceptor->stored.outdated);
+    list_remove_if_linked(&acceptor->stored.unstored);
 }
 
 static void mark_unstored(struct log_store *store, struct acceptor *acceptor) {
@@ -52,8 +67,7 @@ static enum storage_status write_vote(struct shard *shard, struct acceptor *acce
         acceptor->stored.generation = generation;
         acceptor->stored.entry_bytes = acceptor->log.entry_bytes;
         acceptor->stored.oldest_epoch = partition_log_oldest_epoch(&acceptor->log);
-        list_remove_if_linked(&acceptor->stored.outdated);
-        list_remove_if_linked(&acceptor->stored.unstored);
+        mark_stored(store, acceptor);
     }
     return status;
 }
@@ -132,7 +146,18 @@ static void checkpoint(struct shard *shard) {
     }
     store->next_slot = 0;
     store->bytes = 0;
-    store->checkpoint_at = instant_after_ms(shard_now(shard), CHECKPOINT_MS);
+    store->checkpointed_at = shard_now(shard);
+}
+
+/* A checkpoint writes a record for each changed log, which can cost more than the changes did. It therefore waits until
+ * it frees enough bytes, unless garbage collection or a full disk needs it. */
+static bool checkpoint_is_due(const struct shard *shard) {
+    const struct log_store *store = shard->log_store;
+    const bool is_worthwhile = store->outdated_count <= CHEAP_CHECKPOINT_LOGS ||
+                               store->bytes >= (size_t)store->outdated_count * BYTES_PER_CHECKPOINTED_LOG;
+    const bool is_needed = shard->acceptors->oldest_epoch < shard->label->heard || load_disk_is_full(&shard->load);
+    return shard_has_elapsed(shard, store->checkpointed_at,
+                             is_worthwhile || is_needed ? CHECKPOINT_MS_MIN : CHECKPOINT_MS_MAX);
 }
 
 static bool has_outgrown_period(const struct shard *shard) {
@@ -295,8 +320,7 @@ static void clear_acceptor(struct shard *shard, struct acceptor *acceptor) {
     set_state(shard->acceptors, acceptor, ACCEPTOR_UNUSED);
     acceptor->promise = (struct term){0};
     acceptor->stored.oldest_epoch = UINT64_MAX;
-    list_remove_if_linked(&acceptor->stored.outdated);
-    list_remove_if_linked(&acceptor->stored.unstored);
+    mark_stored(shard->log_store, acceptor);
     list_remove_if_linked(&acceptor->mergeable);
     list_remove_if_linked(&acceptor->unreported);
 }
@@ -335,7 +359,7 @@ void log_store_adopt(struct shard *shard) {
             set_state(acceptors, acceptor, ACCEPTOR_WANTED);
         }
     }
-    /* The next start would otherwise merge the retired entries of the last second again. */
+    /* The next start would otherwise merge the entries that were retired since the last checkpoint. */
     if (shard->is_leaving && !shard->log_store->is_stalled) {
         checkpoint(shard);
     }
@@ -346,7 +370,7 @@ void log_store_tick(struct shard *shard) {
     load_some(shard);
     if (store->is_stalled) {
         log_store_ask_for_sync(shard);
-    } else if (shard_now(shard).ns >= store->checkpoint_at.ns) {
+    } else if (checkpoint_is_due(shard)) {
         checkpoint(shard);
     }
     buffer_clear(&store->record);

@@ -23,7 +23,8 @@ struct log_store {
     uint32_t next_slot;
     uint32_t stored_slots;
     size_t bytes; /* of the log records since the last checkpoint */
-    struct instant checkpoint_at;
+    uint32_t outdated_count;
+    struct instant checkpointed_at;
     bool wants_flush;
     bool wants_sync;
     bool is_stalled; /* storage has refused a write, and no change is taken until it has all of them */

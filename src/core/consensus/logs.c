@@ -242,6 +242,7 @@ static void wake_lingering_logs(struct shard *shard,
 }
 
 void logs_tick(struct shard *shard, void (*wake_leader)(struct shard *shard, struct partition partition)) {
+    shard->acceptors->has_merged = false;
     log_store_tick(shard);
     const bool sweeps = shard_now(shard).ns >= shard->leaders->sweeps_at.ns;
     if (sweeps) {

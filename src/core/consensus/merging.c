@@ -24,6 +24,7 @@ static bool has_begun_all(const struct log_entry *entry) {
 static void end_write(struct shard *shard, struct log_entry *entry, bool is_stored) {
     struct acceptor *acceptor = &shard->acceptors->of[entry->partition.value];
     entry->merge.has_failed |= !is_stored;
+    shard->acceptors->has_merged = true;
     shard->acceptors->has_failed_merges |= entry->merge.has_failed;
     if (log_entry_end_merge(&shard->acceptors->memory, entry) && !acceptor->is_merging) {
         merging_continue_later(shard, acceptor);
