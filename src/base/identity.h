@@ -47,12 +47,13 @@ static inline struct instant instant_after_ms(struct instant from, uint64_t dela
     return (struct instant){from.ns + delay_ms * NS_PER_MS};
 }
 
-static inline int node_id_compare(struct node_id a, struct node_id b) {
-    return memcmp(a.bytes, b.bytes, sizeof(a.bytes));
+static inline bool node_id_equal(struct node_id a, struct node_id b) {
+    return memcmp(a.bytes, b.bytes, sizeof(a.bytes)) == 0;
 }
 
-static inline bool node_id_equal(struct node_id a, struct node_id b) {
-    return node_id_compare(a, b) == 0;
+/* Most ids that are compared are equal, and the compiler needs no call to find that out. */
+static inline int node_id_compare(struct node_id a, struct node_id b) {
+    return node_id_equal(a, b) ? 0 : memcmp(a.bytes, b.bytes, sizeof(a.bytes));
 }
 
 enum { NODE_ID_TEXT_SIZE = 33 };
