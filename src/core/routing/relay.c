@@ -253,6 +253,10 @@ bool relay_takes_later_ring(struct shard *shard, struct relay *relay) {
     if (relay->ring == latest || relay->open != 0) {
         return false;
     }
+    /* The region that takes over from a removed one does not have its receipts. */
+    if (may_be_done_twice(relay) && region_serving(latest).value != region_serving(relay->ring).value) {
+        return false;
+    }
     ring_free(relay->ring);
     relay->ring = ring_retain(latest);
     relay->tried = 0;
