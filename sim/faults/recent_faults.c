@@ -1,5 +1,6 @@
 #include "sim/faults/recent_faults.h"
 
+#include "consensus/expiry_time.h"
 #include "links/clocks.h"
 #include "shared/shard_state.h"
 #include "sim/faults/machine_faults.h"
@@ -104,6 +105,11 @@ struct clock_range corrected_clocks(const struct cluster *cluster) {
             if (used_ms != shard->machine_wall.ms) {
                 range.slowest_ms = is_slower ? used_ms : range.slowest_ms;
                 range.fastest_ms = is_faster ? used_ms : range.fastest_ms;
+            }
+            /* A leader follows a jump of its clock only when it has heard of its peers' clocks. */
+            const uint64_t leader_ms = expiry_time_plausible_clock(shard).ms;
+            if (leader_ms < used_ms && leader_ms < range.slowest_ms) {
+                range.slowest_ms = leader_ms;
             }
         }
     }

@@ -59,6 +59,16 @@ static struct durable_copies copies_in(struct region_run *run, const struct ackn
                                                     operation_of(run, write)->value_id);
 }
 
+/* The account learns of a transaction's values when they are merged, which can be after the reply. */
+static uint32_t prepared_copies(struct region_run *run, const struct acknowledged_write *write, uint32_t region) {
+    const struct key_record *key = key_of(run, write);
+    const struct prepared_delta *prepared = &key->prepared[region];
+    if (prepared->time.value == 0 || prepared->at.ns < operation_of(run, write)->start.ns) {
+        return 0;
+    }
+    return final_logged_copies(run->cluster, 1U << region, view_of_string(key->name), prepared->time).all;
+}
+
 /* A write that was flushed or purged leaves no trace on a disk. */
 static bool is_traceless(struct region_run *run, const struct acknowledged_write *write) {
     const struct op_record *operation = operation_of(run, write);
@@ -310,8 +320,11 @@ static void check_all_regions(struct region_run *run, const struct acknowledged_
         ring_phase(run->cluster->ring) == RING_REST ? ALL_REGIONS : (1U << run->plan.layout.founders) - 1;
     const uint32_t regions = cluster_serving_regions(run->cluster) & ~run->changes.lost & known;
     for (uint32_t region = 0; region < SIM_REGIONS_MAX; region++) {
-        if (regions_have(regions, region) &&
-            !has_copies(run, write, 1U << region, write_quorum_min(run, 1U << region))) {
+        if (!regions_have(regions, region)) {
+            continue;
+        }
+        const uint32_t wanted = write_quorum_min(run, 1U << region);
+        if (prepared_copies(run, write, region) < wanted && !has_copies(run, write, 1U << region, wanted)) {
             violate(run, write, region, "has too few copies of a write that was acknowledged with all-regions");
         }
     }
@@ -351,12 +364,7 @@ static void add_write(struct region_run *run, uint32_t operation) {
     }
     for (uint32_t region = 0; region < run->plan.count; region++) {
         const struct durable_copies copies = copies_in(run, &write, 1U << region);
-        const bool is_prepared =
-            key->prepared[region].time.value != 0 &&
-            key->prepared[region].at.ns >= operation_of(run, &write)->start.ns &&
-            final_logged_copies(run->cluster, 1U << region, view_of_string(key->name), key->prepared[region].time).all >
-                0;
-        write.sources |= copies.all > 0 || is_prepared ? 1U << region : 0;
+        write.sources |= copies.all > 0 || prepared_copies(run, &write, region) > 0 ? 1U << region : 0;
         write.was_on_replica = write.was_on_replica || copies.owners >= cluster_copies_min(run->cluster);
     }
     write.arrived = write.sources;
