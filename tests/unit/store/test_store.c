@@ -117,6 +117,40 @@ static void durability_none_asks_for_no_event(void **state) {
     rig_free(&rig);
 }
 
+static uint64_t batches_after_delay(struct rig *rig) {
+    struct store_statistics statistics;
+    store_allow_delay(rig->store);
+    store_end_turn(rig->store);
+    store_statistics(rig->store, &statistics);
+    return statistics.batches;
+}
+
+static void only_a_small_batch_that_nobody_waits_for_is_delayed(void **state) {
+    (void)state;
+    static const uint8_t large[20000];
+    struct rig rig = rig_new(MEMORY_LEAF_SIMULATED, 0);
+    write_at(&rig, VIEW("k"), VIEW("v"), DURABILITY_NONE, 0);
+    assert_int_equal(batches_after_delay(&rig), 0);
+    reads_as(&rig, VIEW("k"), VIEW("v"));
+    assert_int_equal(rig.storage.barrier(rig.storage.self, DURABILITY_SYNC, 1), STORAGE_PENDING);
+    assert_int_equal(batches_after_delay(&rig), 1);
+    memory_leaf_complete_all(rig.leaf);
+    while (store_next_event(rig.store, &(struct store_event){0})) {
+    }
+    write_at(&rig, VIEW("k"), VIEW("v"), DURABILITY_INTERVAL, 0);
+    assert_int_equal(batches_after_delay(&rig), 2);
+    write_at(&rig, VIEW("k"), view_of(large, sizeof(large)), DURABILITY_NONE, 0);
+    assert_int_equal(batches_after_delay(&rig), 3);
+    memory_leaf_complete_all(rig.leaf);
+    while (store_next_event(rig.store, &(struct store_event){0})) {
+    }
+    write_at(&rig, VIEW("k"), VIEW("v"), DURABILITY_NONE, 0);
+    assert_int_equal(batches_after_delay(&rig), 3);
+    store_end_turn(rig.store);
+    assert_int_equal(batches_after_delay(&rig), 4);
+    rig_free(&rig);
+}
+
 static void an_entry_stays_dirty_until_its_latest_version_rests(void **state) {
     (void)state;
     struct rig rig = rig_new(MEMORY_LEAF_SIMULATED, 0);
@@ -608,6 +642,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_write_is_read_at_once_and_acknowledged_when_durable),
         cmocka_unit_test(durability_none_asks_for_no_event),
+        cmocka_unit_test(only_a_small_batch_that_nobody_waits_for_is_delayed),
         cmocka_unit_test(an_entry_stays_dirty_until_its_latest_version_rests),
         cmocka_unit_test(at_most_two_batches_are_under_way),
         cmocka_unit_test(writes_without_durability_wait_for_a_disk_that_is_behind),
