@@ -16,4 +16,7 @@ enum backup_kind {
     BACKUP_TO_CLIENT, /* GRAMME.SNAPSHOT: the argument is a request (store/snapshot_page.h) */
 };
 
+/* The first byte of a request that opens a snapshot. */
+enum { SNAPSHOT_REQUEST_OPENS = 1 };
+
 #endif

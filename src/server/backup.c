@@ -251,6 +251,9 @@ static void served(uv_work_t *work, int status) {
     answer_and_free(backup);
 }
 
+static_assert((int)SNAPSHOT_REQUEST_OPENS == (int)SNAPSHOT_OPEN,
+              "the front end finds the requests that need a barrier");
+
 const char *backup_serve(struct loop *loop, struct view argument, uint64_t token) {
     struct snapshot_request request;
     if (node_leaf_engine(loop->node->leaf) == NULL) {

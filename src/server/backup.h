@@ -4,7 +4,7 @@
  *      FOLDER.partial-RUN/gramme.backup the manifest: lines of name and value, that of the format first
  *      all fsynced, then renamed to FOLDER, which must not be there: a backup that was cut short has another name
  *
- * It holds all that was acknowledged by this node before it began, but for keyspaces of durability `none`. */
+ * It has all that was in the WAL when it began. */
 #ifndef GRAMME_SERVER_BACKUP_H
 #define GRAMME_SERVER_BACKUP_H
 

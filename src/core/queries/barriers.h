@@ -1,4 +1,4 @@
-/* A listing reads the stores, which get a linearizable write only after it was acknowledged. So it first asks all
+/* A listing or a backup reads the stores, which may get a write only after it was acknowledged. So it first asks all
  * threads of the region a THREAD_BARRIER. Each passes that on to the leaders of its open logs (consensus/open_logs.h),
  * and an idle partition costs nothing. A leader that does not answer only delays the listing. */
 #ifndef GRAMME_CORE_QUERIES_BARRIERS_H

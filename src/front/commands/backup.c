@@ -12,13 +12,41 @@ enum { PATH_BYTES_MOST = 1024 };
 
 /* ---- GRAMME.BACKUP and GRAMME.SNAPSHOT ---- */
 
+/* The pending command has its `enum backup_kind` as the option, and the argument as `extra`. Returns the driver's
+ * refusal, or NULL if a result will follow. */
+static const char *ask_driver(struct front *front, struct pending *pending) {
+    const struct front_driver *driver = &front->port.driver;
+    const uint64_t token = flight_begin(&front->flights, pending, pending->parts);
+    const char *refusal =
+        driver->backup(driver->self, (enum backup_kind)pending->option, blob_view(&pending->extra), token);
+    if (refusal != NULL) {
+        flight_end(&front->flights, flight_find(&front->flights, token));
+        pending->detail = blob_copy(&front->blobs, view_of_string(refusal));
+    } else {
+        pending->parts++;
+        pending->submitted++;
+    }
+    return refusal;
+}
+
+/* A leader that does not answer the barrier must not prevent a backup. */
+static void continue_after_barrier(struct answer *answer) {
+    if (answer->part == 0) {
+        (void)ask_driver(answer->front, answer->pending);
+    }
+}
+
 static void finish_backup(struct answer *answer) {
-    if (answer_is_good(answer)) {
+    if (answer->pending->detail.size > 0) {
+        answer_error(answer, blob_view(&answer->pending->detail));
+    } else if (answer_is_good(answer)) {
         resp_write_bulk(answer->reply, answer->result->detail);
     }
 }
 
 static const struct pending_kind backup_kind = {.finish = finish_backup, .is_alone = true};
+static const struct pending_kind opening_kind = {
+    .gather = continue_after_barrier, .finish = finish_backup, .is_alone = true};
 
 /* Without slashes at the end or one behind another, as shells complete and scripts join paths. */
 static struct view path_clean(struct view path, uint8_t ret[PATH_BYTES_MOST]) {
@@ -51,20 +79,24 @@ static bool path_is_plain(struct view path) {
     return true;
 }
 
-static void submit_backup(struct call *call, enum backup_kind kind, struct view argument) {
+/* A backup has only the stores, which get an acknowledged write a little later. A request that `opens` one therefore
+ * waits until the logs' entries are in the WALs of a majority (queries/barriers.h). */
+static void submit_backup(struct call *call, enum backup_kind kind, struct view argument, bool opens) {
     struct front *front = call->front;
+    if (front->port.driver.backup == NULL) {
+        call_error(call, VIEW("ERR this node has no data on disk to back up"));
+        return;
+    }
     if (call_must_wait_alone(call)) {
         return;
     }
-    struct pending *pending = pending_begin(front, call->session, &backup_kind, 1);
-    pending->submitted = 1;
-    const struct front_driver *driver = &front->port.driver;
-    const uint64_t token = flight_begin(&front->flights, pending, 0);
-    const char *refusal = driver->backup != NULL ? driver->backup(driver->self, kind, argument, token)
-                                                 : "ERR this node has no data on disk to back up";
-    if (refusal != NULL) {
-        const struct result result = result_refused(REASON_NONE, view_of_string(refusal));
-        front_complete(front, token, &result, call->turn->now, call->turn->wall, call->turn->arena);
+    struct pending *pending = pending_begin(front, call->session, opens ? &opening_kind : &backup_kind, opens ? 1 : 0);
+    pending->option = kind;
+    pending->extra = blob_copy(&front->blobs, argument);
+    if (opens) {
+        threads_submit_to_all(front, pending, 0, 0, view_of(&(uint8_t){THREAD_BARRIER}, 1));
+    } else if (ask_driver(front, pending) != NULL) {
+        pending_finish_empty(front, pending, call->turn);
     }
 }
 
@@ -105,7 +137,7 @@ static void submit_to_folder(struct call *call, struct view id, struct view mark
     }
     memcpy(argument, id.data, id.size);
     memcpy(argument + id.size, marks.data, marks.size);
-    submit_backup(call, BACKUP_TO_FOLDER, view_of(argument, id.size + marks.size + path.size));
+    submit_backup(call, BACKUP_TO_FOLDER, view_of(argument, id.size + marks.size + path.size), id.size == 0);
 }
 
 static bool is_checkpoint_id(struct view word) {
@@ -118,7 +150,7 @@ void run_gramme_backup(struct call *call) {
     const struct view last = call->arguments[call->count - 1];
     const bool ends_with_marks = last.size == 1 && last.data[0] >= '0' && last.data[0] <= '3';
     if (call->count == 3 && call_is(call, 1, VIEW("stage")) && is_checkpoint_id(last)) {
-        submit_backup(call, BACKUP_TO_FOLDER, last);
+        submit_backup(call, BACKUP_TO_FOLDER, last, true);
     } else if (call->count == 5 && call_is(call, 2, VIEW("from")) && is_checkpoint_id(call->arguments[3]) &&
                ends_with_marks) {
         submit_to_folder(call, call->arguments[3], last);
@@ -131,7 +163,8 @@ void run_gramme_backup(struct call *call) {
 
 void run_gramme_snapshot(struct call *call) {
     if (!submit_poll(call) && !submit_report(call)) {
-        submit_backup(call, BACKUP_TO_CLIENT, call->arguments[1]);
+        const struct view request = call->arguments[1];
+        submit_backup(call, BACKUP_TO_CLIENT, request, request.size > 0 && request.data[0] == SNAPSHOT_REQUEST_OPENS);
     }
 }
 
