@@ -46,9 +46,9 @@ enum reason availability_reason(const struct shard *shard, struct partition part
     return lacks_majority && !missed_writes_expect_peers(shard) ? REASON_NO_MAJORITY : REASON_NOT_LEADER;
 }
 
-void availability_check_leader(struct shard *shard, struct partition partition) {
+void availability_check_leader(struct shard *shard, struct partition partition, uint64_t non_voters) {
     struct leader *leader = leader_find(shard, partition);
-    if (leader_serves(shard, partition) && !availability_reaches_majority(shard, shard->ring, partition, 0)) {
+    if (leader_serves(shard, partition) && !availability_reaches_majority(shard, shard->ring, partition, non_voters)) {
         term_end_without_majority(shard, leader);
     }
 }

@@ -15,6 +15,6 @@ bool availability_reaches_majority(const struct shard *shard, const struct ring 
 /* Why this node does not serve the partition: NO_VOTE, NO_MAJORITY or NOT_LEADER. */
 enum reason availability_reason(const struct shard *shard, struct partition partition);
 /* Ends the term of a leader that reaches no majority, before it appends a write that would be in doubt. */
-void availability_check_leader(struct shard *shard, struct partition partition);
+void availability_check_leader(struct shard *shard, struct partition partition, uint64_t non_voters);
 
 #endif

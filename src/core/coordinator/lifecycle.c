@@ -51,7 +51,7 @@ static void start(struct shard *shard, struct request *request) {
     if (request_needs_leader(request)) {
         logs_check_leader(shard, request->partition);
         if (request->operation.kind == OPERATION_LOCK) {
-            availability_check_leader(shard, request->partition);
+            availability_check_leader(shard, request->partition, 0);
         }
         if (!leader_serves(shard, request->partition)) {
             request_redirect(shard, request);
@@ -618,13 +618,25 @@ void request_succeed(struct shard *shard, struct request *request) {
     request_finish(shard, request, &result);
 }
 
+/* A leader that only reads has no other way to learn that a reachable replica cannot vote. */
+static uint64_t replicas_catching_up(const struct shard *shard, const struct request *request) {
+    uint64_t places = 0;
+    if (request->state != REQUEST_READING || request->ring != shard->ring) {
+        return places;
+    }
+    for (uint32_t place = 0; place < request->quorum.replica_count; place++) {
+        places |= request->quorum.participants[place].is_catching_up ? UINT64_C(1) << place : 0;
+    }
+    return places;
+}
+
 /* Its origin may then find a leader elsewhere, or make the request sloppy. */
 static bool has_lost_majority(struct shard *shard, const struct request *request) {
     if (!request_needs_leader(request) || request_is_linearizable(request) ||
         request->agreement.phase == AGREEMENT_NONE) {
         return false;
     }
-    availability_check_leader(shard, request->partition);
+    availability_check_leader(shard, request->partition, replicas_catching_up(shard, request));
     if (missed_writes_expect_peers(shard)) {
         leader_depose(shard, request->partition); /* it has just woken, and its connections are being replaced */
     }

@@ -40,6 +40,7 @@ struct participant {
     bool is_late;         /* it fell silent after it was asked */
     bool is_fetching;     /* read: it was asked for its object with all value bytes */
     bool awaits_fetch;    /* read: it sent an outline, and another participant is being asked for the bytes */
+    bool is_catching_up;  /* read: it has answered as a replica that is not in sync */
     struct digest digest; /* read: of its object */
     struct instant asked;
     uint32_t took_us;

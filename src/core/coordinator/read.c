@@ -832,6 +832,8 @@ static enum take_outcome take_same(struct shard *shard, struct request *request,
 
 static enum take_outcome take_answer(struct shard *shard, struct request *request, struct participant *participant,
                                      const struct message_read_answer *answer) {
+    participant->is_catching_up = is_catching_up(request, participant, answer) && answer->status != ANSWER_FAILED &&
+                                  answer->status != ANSWER_REFUSED;
     switch (answer->status) {
     case ANSWER_SAME:
         return take_same(shard, request, participant, answer);

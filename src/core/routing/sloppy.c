@@ -114,6 +114,15 @@ static void on_opinion(struct shard *shard, uint64_t id, const struct result *re
     relay_rest(shard, relay, operation_needs_leader(&relay->operation) ? PAUSE_MS : 0);
 }
 
+/* A node that has just returned needs longer than a deadline until it can tell that a replica is down. */
+static void wait_for_peers(struct shard *shard, struct relay *relay, bool reaches_other) {
+    if (reaches_other && !relay->is_uncertain &&
+        rerouting_allows_waiting(shard, &relay->operation, &relay->origin, relay->began)) {
+        relay->deadline = instant_after_ms(shard_now(shard), relay->operation.deadline_ms + relay->distance_ms);
+    }
+    relay_rest(shard, relay, PAUSE_MS);
+}
+
 bool sloppy_awaits_opinion(struct shard *shard, struct relay *relay) {
     static const struct requester requester = {.answer = on_opinion};
     if (!lacks_majority(shard, relay) || relay_left_ms(shard, relay) <= relay->distance_ms + 2 * PAUSE_MS) {
@@ -121,7 +130,7 @@ bool sloppy_awaits_opinion(struct shard *shard, struct relay *relay) {
     }
     const int place = first_other_node(shard, relay);
     if (missed_writes_expect_peers(shard)) {
-        relay_rest(shard, relay, PAUSE_MS);
+        wait_for_peers(shard, relay, place >= 0);
     } else if (place >= 0) {
         const struct member_index member = ring_preference(relay->ring, relay->partition)[place];
         const struct operation question = {.kind = OPERATION_INSPECT,
