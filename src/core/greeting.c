@@ -686,7 +686,7 @@ void *link_handle(const struct link *link) {
 
 struct buffer *link_output(struct link *link) {
     link->awake = false;
-    link->sends_at.ns = 0;
+    link->has_later = false;
     if (!list_empty(&link->carried)) {
         tunnels_fill_carrier(link);
     }

@@ -5,13 +5,9 @@
 #include "replica/label.h"
 #include "shared/shard_state.h"
 
-/* After two messages with changes within this time, a commit index waits that long for a third. */
-enum { BUSY_STREAM_MS = 10 };
-
 struct pending_sections {
     struct buffer bytes;
     bool is_urgent;
-    bool may_linger; /* they only have commit indexes, in a busy stream */
 };
 
 struct log_stream {
@@ -19,8 +15,7 @@ struct log_stream {
     struct list_node all;
     struct list_node filled;
     struct member_index member;
-    struct partition partition;   /* any one of the peer shard's, which finds the connection */
-    struct instant changes_at[2]; /* of its last two messages with changes, the latest first */
+    struct partition partition; /* any one of the peer shard's, which finds the connection */
     struct pending_sections appends;
     struct pending_sections acks;
 };
@@ -70,15 +65,8 @@ bool stream_has_room(struct shard *shard, struct member_index member, struct par
 }
 
 void stream_add_append(struct shard *shard, struct member_index member, const struct append_section *section) {
-    struct log_stream *stream = open_stream(shard, member, section->partition);
-    struct pending_sections *appends = &stream->appends;
+    struct pending_sections *appends = &open_stream(shard, member, section->partition)->appends;
     ENSURE(section->payload.size < BULK_BYTES);
-    if (section->payload.size > 0 && stream->changes_at[0].ns != shard_now(shard).ns) {
-        stream->changes_at[1] = stream->changes_at[0];
-        stream->changes_at[0] = shard_now(shard);
-    }
-    appends->may_linger = (appends->may_linger || buffer_size(&appends->bytes) == 0) && section->payload.size == 0 &&
-                          !shard_has_elapsed(shard, stream->changes_at[1], BUSY_STREAM_MS);
     append_section_add(&appends->bytes, section);
     appends->is_urgent |= (section->flags & APPEND_URGENT) != 0;
 }
@@ -108,8 +96,7 @@ static void send_sections(struct shard *shard, const struct log_stream *stream, 
     }
     struct buffer *output = sections->is_urgent || buffer_size(&sections->bytes) >= LATER_BYTES_MOST
                                 ? lane_output(shard, stream->member, stream->partition, 0)
-                                : lane_output_within(shard, stream->member, stream->partition,
-                                                     sections->may_linger ? BUSY_STREAM_MS : LATER_MS);
+                                : lane_output_later(shard, stream->member, stream->partition, 0);
     if (output != NULL && !load_output_is_backed_up(shard, output)) {
         const size_t frame = frame_begin(output, kind);
         if (kind == MESSAGE_APPEND) {

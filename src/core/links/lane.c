@@ -647,24 +647,16 @@ bool lane_is_awake(const struct shard *shard, struct member_index member, struct
     return link != NULL && link->awake;
 }
 
-static void schedule_sending(struct shard *shard, struct instant at) {
-    struct timer *timer = &shard->later.timer;
-    if (!timer_is_scheduled(timer) || at.ns < timer->due.ns) {
-        timers_schedule(&shard->timers, timer, at);
-    }
-}
-
-static struct buffer *lane_open_output_later(struct shard *shard, struct lane *lane, size_t bytes, uint32_t delay_ms) {
+static struct buffer *lane_open_output_later(struct shard *shard, struct lane *lane, size_t bytes) {
     struct link *link = lane_is_reachable(lane) ? lane->link : NULL;
     bool may_wait =
         link != NULL && !link->awake && !shard->is_rolled_back && buffer_size(&link->output) + bytes < LATER_BYTES_MOST;
     if (!may_wait) {
         return lane_open_output(shard, lane, bytes);
     }
-    const struct instant limit = instant_after_ms(shard_now(shard), delay_ms);
-    if (link->sends_at.ns == 0 || limit.ns < link->sends_at.ns) {
-        link->sends_at = limit;
-        schedule_sending(shard, limit);
+    link->has_later = true;
+    if (!timer_is_scheduled(&shard->later.timer)) {
+        timers_schedule(&shard->timers, &shard->later.timer, instant_after_ms(shard_now(shard), LATER_MS));
     }
     return &link->output;
 }
@@ -672,23 +664,14 @@ static struct buffer *lane_open_output_later(struct shard *shard, struct lane *l
 struct buffer *lane_output_later(struct shard *shard, struct member_index member, struct partition partition,
                                  size_t bytes) {
     struct lane *lane = lane_to(shard, member, partition);
-    return lane == NULL ? NULL : lane_open_output_later(shard, lane, bytes, LATER_MS);
+    return lane == NULL ? NULL : lane_open_output_later(shard, lane, bytes);
 }
 
-struct buffer *lane_output_within(struct shard *shard, struct member_index member, struct partition partition,
-                                  uint32_t delay_ms) {
-    struct lane *lane = lane_to(shard, member, partition);
-    return lane == NULL ? NULL : lane_open_output_later(shard, lane, 0, delay_ms);
-}
-
-/* Output that is nearly due leaves too, which saves a timer. */
 static void on_later(struct shard *shard, struct alarm *alarm) {
     (void)alarm;
     LIST_FOR_EACH (struct link, link, all, &shard->links) {
-        if (link->sends_at.ns > instant_after_ms(shard_now(shard), LATER_MS).ns) {
-            schedule_sending(shard, link->sends_at);
-        } else if (link->sends_at.ns != 0) {
-            link->sends_at.ns = 0;
+        if (link->has_later) {
+            link->has_later = false;
             link_wake(shard, link);
         }
     }
@@ -709,8 +692,7 @@ struct buffer *source_output(struct shard *shard, const struct source *source, s
     struct lane *small = source->lane->peer->lanes[0][source->lane->peer_shard];
     bool is_large = bytes >= BULK_BYTES && lane_is_reachable(source->lane->peer->lanes[1][source->lane->peer_shard]);
     if (lane_is_reachable(small) || (small != NULL && is_large)) {
-        return source->is_patient ? lane_open_output_later(shard, small, bytes, LATER_MS)
-                                  : lane_open_output(shard, small, bytes);
+        return source->is_patient ? lane_open_output_later(shard, small, bytes) : lane_open_output(shard, small, bytes);
     }
     /* Whoever stood still for a while reads on where it stopped, and waits for what it had asked. The link by which it
      * did may be the only one that it was heard on since. */

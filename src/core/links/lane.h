@@ -160,7 +160,7 @@ struct link {
     struct message_hello hello;
     struct buffer own_hello, peer_hello; /* the bodies that the proofs sign; empty afterwards */
     bool awake;                          /* the driver was told of the output of this turn */
-    struct instant sends_at;             /* for output that may wait, and of which the driver was not told; or 0 */
+    bool has_later;                      /* output that may wait, and of which the driver was not told */
     uint64_t run;                        /* of the process at the other end, from its HELLO */
     uint16_t version;                    /* of the protocol: the latest that both ends speak; 0 before its HELLO */
     uint32_t pings_open;                 /* sent, and not answered by a pong */
@@ -239,9 +239,6 @@ struct buffer *lane_output(struct shard *shard, struct member_index member, stru
  * such messages cost one system call at either end; their order among all others stays. */
 struct buffer *lane_output_later(struct shard *shard, struct member_index member, struct partition partition,
                                  size_t bytes);
-/* Likewise, but the message may wait for that long. */
-struct buffer *lane_output_within(struct shard *shard, struct member_index member, struct partition partition,
-                                  uint32_t delay_ms);
 /* The same for what must be known there whenever it goes on: the member may be silent. */
 struct buffer *lane_output_even_silent(struct shard *shard, struct member_index member, struct partition partition);
 /* Something is sent there in this turn anyway. */

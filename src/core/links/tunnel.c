@@ -302,7 +302,7 @@ static void end_send_output(struct tunnel *tunnel) {
     const uint64_t limit = min_u64(tunnel->acknowledged + window_bytes(tunnel), tunnel->last_offset);
     ENSURE(tunnel->acknowledged <= tunnel->sent && tunnel->sent <= limit);
     tunnel->link->awake = false;
-    tunnel->link->sends_at.ns = 0;
+    tunnel->link->has_later = false;
     while (tunnel->sent < limit && buffer_size(output) > 0) {
         const size_t size = min_u64(min_u64(buffer_size(output), limit - tunnel->sent), TUNNEL_PIECE_BYTES_MAX);
         const struct message_tunnel data = {.verb = TUNNEL_DATA,
