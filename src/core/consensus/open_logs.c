@@ -74,6 +74,17 @@ bool open_log_may_be_ahead(const struct shard *shard, struct partition partition
            acceptor->log.entry_bytes > SEARCHED_BYTES_MAX || open_log_writes_key(shard, partition, key);
 }
 
+bool open_log_outruns_only_store(const struct shard *shard, struct view key) {
+    if (ring_replica_count(shard->ring) > 1) {
+        return false;
+    }
+    const struct partition partition = ring_partition_of_key(shard->ring, key);
+    const struct acceptor *acceptor = acceptor_of(shard, partition);
+    return ring_is_owner(shard->ring, partition, shard->self) &&
+           (acceptor == NULL || !list_empty(&acceptor->log.prepared) ||
+            (!list_empty(&acceptor->log.entries) && !leader_serves(shard, partition)));
+}
+
 /* Regional keys stay in their region. */
 static bool has_shipped_keys(const struct log_entry *entry) {
     struct reader writes = reader_of(entry->change.writes);

@@ -1,6 +1,6 @@
 #include "coordinator/consistency.h"
 
-#include "consensus/acceptor.h"
+#include "consensus/open_logs.h"
 #include "consensus/leader.h"
 #include "consensus/terms.h"
 #include "coordinator/quorum.h"
@@ -12,19 +12,6 @@ static bool is_on_key(const struct operation *operation) {
            !operation_transaction(operation).on_keys;
 }
 
-/* With N=1, R=1 must find every acknowledged write. A transaction is only in the log until its outcome has arrived, and
- * after a crash so are the latest writes, until a term merges them. */
-static bool must_ask_log(const struct shard *shard, struct view key) {
-    if (ring_replica_count(shard->ring) > 1) {
-        return false;
-    }
-    const struct partition partition = ring_partition_of_key(shard->ring, key);
-    const struct acceptor *acceptor = acceptor_of(shard, partition);
-    return ring_is_owner(shard->ring, partition, shard->self) &&
-           (acceptor == NULL || !list_empty(&acceptor->log.prepared) ||
-            (!list_empty(&acceptor->log.entries) && !leader_serves(shard, partition)));
-}
-
 static uint32_t eventual_path(const struct shard *shard, const struct operation *operation,
                               const struct keyspace *keyspace) {
     if ((operation->flags & OPERATION_WITHOUT_MAJORITY) != 0) {
@@ -33,7 +20,8 @@ static uint32_t eventual_path(const struct shard *shard, const struct operation 
     if (operation_is_read(operation)) {
         const bool follows_writes =
             (operation->flags & OPERATION_AT_FIRST) != 0 || operation_is(operation, TRAIT_SLEEPS);
-        return follows_writes || operation_read_quorum(operation, keyspace) > 1 || must_ask_log(shard, operation->key)
+        return follows_writes || operation_read_quorum(operation, keyspace) > 1 ||
+                       open_log_outruns_only_store(shard, operation->key)
                    ? OPERATION_NEEDS_LEADER
                    : 0;
     }

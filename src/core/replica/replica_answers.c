@@ -603,6 +603,10 @@ static bool prepare_answer(struct shard *shard, const struct message_read *read,
         ret_answer->status = ANSWER_REFUSED;
         return true;
     }
+    if (shard->up.log_outruns_only_store(shard, read->key)) {
+        ret_answer->status = ANSWER_FAILED;
+        return true;
+    }
     if (!answer_by_head(shard, read, ret_answer) && !answer_by_record(shard, read, ret_answer)) {
         return false;
     }

@@ -57,6 +57,7 @@ struct shard_calls {
     struct instant (*oldest_unshipped_entry)(const struct shard *shard);
     /* Whether this replica's log has a write of the key (consensus/open_logs.h). */
     bool (*log_writes_key)(const struct shard *shard, struct view key);
+    bool (*log_outruns_only_store)(const struct shard *shard, struct view key);
     /* What kept requests from stamping may be over. */
     void (*stamp_again)(struct shard *shard);
     /* A link of a peer ended or fell silent: whoever waits for an answer by it waits no longer. */
