@@ -1,25 +1,41 @@
 #include "queries/barriers.h"
 
 #include "consensus/open_logs.h"
+#include "links/progress.h"
 #include "queries/listing.h"
 #include "routing/leader_questions.h"
 #include "shared/shard_state.h"
 
+/* A leader with a hung disk can keep a question for a request's whole time, of which the listing needs a part. */
+enum { BARRIER_DEADLINES = DEADLINES_MOST / 2 };
+
 struct barrier {
     struct origin origin;
     struct blob memory; /* its own */
+    struct alarm limit; /* it is scheduled until the origin has its answer */
     size_t awaited;
 };
+
+static void answer(struct shard *shard, struct origin origin) {
+    static const uint8_t empty_answer[] = {0};
+    origin_answer(shard, &origin, &(struct result){.outcome = OUTCOME_DONE, .object = view_of(empty_answer, 1)});
+}
+
+static void on_limit(struct shard *shard, struct alarm *alarm) {
+    answer(shard, CONTAINER_OF(alarm, struct barrier, limit)->origin);
+}
 
 static void on_answer(struct shard *shard, uint64_t address, const struct result *result) {
     struct barrier *barrier = (struct barrier *)(uintptr_t)address;
     (void)result;
-    if (--barrier->awaited == 0) {
-        static const uint8_t empty_answer[] = {0};
-        struct barrier ended = *barrier;
-        blob_give(&shard->blobs, &ended.memory);
-        origin_answer(shard, &ended.origin,
-                      &(struct result){.outcome = OUTCOME_DONE, .object = view_of(empty_answer, 1)});
+    if (--barrier->awaited > 0) {
+        return;
+    }
+    struct barrier ended = *barrier;
+    timers_cancel(&shard->timers, &barrier->limit.timer);
+    blob_give(&shard->blobs, &ended.memory);
+    if (timer_is_scheduled(&ended.limit.timer)) {
+        answer(shard, ended.origin);
     }
 }
 
@@ -29,7 +45,9 @@ void barriers_begin(struct shard *shard, const struct origin *origin) {
     const struct partition *partitions = open_logs_find(shard, &count);
     const struct blob memory = blob_take(&shard->blobs, sizeof(struct barrier));
     struct barrier *barrier = (void *)memory.data;
-    *barrier = (struct barrier){.origin = *origin, .memory = memory, .awaited = count + 1};
+    *barrier = (struct barrier){.origin = *origin, .memory = memory, .limit.ring = on_limit, .awaited = count + 1};
+    timers_schedule(&shard->timers, &barrier->limit.timer,
+                    instant_after_ms(shard_now(shard), BARRIER_DEADLINES * (uint64_t)shard->options.deadline_ms));
     const struct origin own = origin_of(&requester, (uintptr_t)barrier);
     for (size_t i = 0; i < count; i++) {
         leader_question_send(shard, partitions[i], (struct leader_question){.kind = QUESTION_BARRIER},
