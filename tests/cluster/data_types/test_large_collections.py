@@ -316,6 +316,8 @@ def test_a_wiped_replica_fetches_every_element():
     with Cluster(3, settings=SETTINGS) as cluster:
         first, _, wiped = cluster.nodes
         add_to_all(first, numbers, 200)
+        # If the leader took the last commit index along, its successor would change a key during the copy.
+        wait_until(lambda: all(metric(node, "intents") == 0 for node in cluster.nodes), "the logs' entries are retired")
         wipe(cluster, wiped)
         wait_until(lambda: metric(wiped, "filling_ingested") == len(KINDS), "the collections are ingested")
         wait_caught_up(wiped, 0)
