@@ -12,41 +12,50 @@ enum { PATH_BYTES_MOST = 1024 };
 
 /* ---- GRAMME.BACKUP and GRAMME.SNAPSHOT ---- */
 
-/* The pending command has its `enum backup_kind` as the option, and the argument as `extra`. Returns the driver's
- * refusal, or NULL if a result will follow. */
-static const char *ask_driver(struct front *front, struct pending *pending) {
+/* The pending command may be gone when this returns from its last part. */
+static void ask_driver(struct front *front, struct pending *pending, enum backup_kind kind, struct view argument,
+                       const struct turn *turn) {
     const struct front_driver *driver = &front->port.driver;
-    const uint64_t token = flight_begin(&front->flights, pending, pending->parts);
-    const char *refusal =
-        driver->backup(driver->self, (enum backup_kind)pending->option, blob_view(&pending->extra), token);
+    const uint64_t token = flight_begin(&front->flights, pending, pending->submitted++);
+    const char *refusal = driver->backup != NULL ? driver->backup(driver->self, kind, argument, token)
+                                                 : "ERR this node has no data on disk to back up";
     if (refusal != NULL) {
-        flight_end(&front->flights, flight_find(&front->flights, token));
-        pending->detail = blob_copy(&front->blobs, view_of_string(refusal));
-    } else {
-        pending->parts++;
-        pending->submitted++;
-    }
-    return refusal;
-}
-
-/* A leader that does not answer the barrier must not prevent a backup. */
-static void continue_after_barrier(struct answer *answer) {
-    if (answer->part == 0) {
-        (void)ask_driver(answer->front, answer->pending);
+        const struct result result = result_refused(REASON_NONE, view_of_string(refusal));
+        front_complete(front, token, &result, turn->now, turn->wall, turn->arena);
     }
 }
 
 static void finish_backup(struct answer *answer) {
-    if (answer->pending->detail.size > 0) {
-        answer_error(answer, blob_view(&answer->pending->detail));
-    } else if (answer_is_good(answer)) {
+    if (answer_is_good(answer)) {
         resp_write_bulk(answer->reply, answer->result->detail);
     }
 }
 
 static const struct pending_kind backup_kind = {.finish = finish_backup, .is_alone = true};
-static const struct pending_kind opening_kind = {
-    .gather = continue_after_barrier, .finish = finish_backup, .is_alone = true};
+
+/* The first part is the barrier, whose failure must not prevent a backup. The second is the driver's request, whose
+ * kind and argument are the command's `option` and `extra`. */
+static void gather_opening(struct answer *answer) {
+    struct pending *pending = answer->pending;
+    if (answer->part > 0) {
+        answer_count(answer);
+        pending_add_piece(answer->front, pending, answer->result->detail);
+        return;
+    }
+    pending->parts++; /* the driver may answer at once, and the caller still uses the command */
+    ask_driver(answer->front, pending, (enum backup_kind)pending->option, blob_view(&pending->extra),
+               &(struct turn){answer->front->now, answer->wall, answer->arena});
+    pending->parts--;
+}
+
+static void finish_opening(struct answer *answer) {
+    struct reader pieces = pending_pieces(answer->pending);
+    if (answer_all_good(answer)) {
+        resp_write_bulk(answer->reply, read_sized(&pieces));
+    }
+}
+
+static const struct pending_kind opening_kind = {.gather = gather_opening, .finish = finish_opening, .is_alone = true};
 
 /* Without slashes at the end or one behind another, as shells complete and scripts join paths. */
 static struct view path_clean(struct view path, uint8_t ret[PATH_BYTES_MOST]) {
@@ -83,21 +92,17 @@ static bool path_is_plain(struct view path) {
  * waits until the logs' entries are in the WALs of a majority (queries/barriers.h). */
 static void submit_backup(struct call *call, enum backup_kind kind, struct view argument, bool opens) {
     struct front *front = call->front;
-    if (front->port.driver.backup == NULL) {
-        call_error(call, VIEW("ERR this node has no data on disk to back up"));
-        return;
-    }
     if (call_must_wait_alone(call)) {
         return;
     }
-    struct pending *pending = pending_begin(front, call->session, opens ? &opening_kind : &backup_kind, opens ? 1 : 0);
+    if (!opens) {
+        ask_driver(front, pending_begin(front, call->session, &backup_kind, 1), kind, argument, call->turn);
+        return;
+    }
+    struct pending *pending = pending_begin(front, call->session, &opening_kind, 2);
     pending->option = kind;
     pending->extra = blob_copy(&front->blobs, argument);
-    if (opens) {
-        threads_submit_to_all(front, pending, 0, 0, view_of(&(uint8_t){THREAD_BARRIER}, 1));
-    } else if (ask_driver(front, pending) != NULL) {
-        pending_finish_empty(front, pending, call->turn);
-    }
+    threads_submit_to_all(front, pending, 0, 0, view_of(&(uint8_t){THREAD_BARRIER}, 1));
 }
 
 static const struct pending_kind poll_kind = {.finish = finish_with_bulk, .is_alone = true};

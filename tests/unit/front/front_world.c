@@ -484,7 +484,9 @@ static void port_draw(void *self, uint8_t *ret_bytes, size_t size) {
 static const char *port_backup(void *self, enum backup_kind kind, struct view argument, uint64_t token) {
     (void)kind;
     (void)argument;
-    world_complete(self, token, OUTCOME_BUSY);
+    struct world *world = self;
+    world->backups_asked++;
+    world_complete(world, token, OUTCOME_BUSY);
     return NULL;
 }
 

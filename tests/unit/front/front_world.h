@@ -64,6 +64,7 @@ struct world {
     uint64_t listed_at_once; /* keys in one answer to an OPERATION_LIST */
     struct buffer users;     /* the table of users */
     uint64_t users_version;
+    uint32_t backups_asked;
     uint32_t passwords_asked;
     bool passwords_are_busy; /* nobody has the time to hash one */
     struct front *other;     /* of another node, that is asked what all threads are; NULL: there is none */

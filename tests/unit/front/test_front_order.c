@@ -239,10 +239,21 @@ static void test_runs_change_no_reply(void **state) {
     compare_with_model(ORDERING_BULK);
 }
 
+static void test_a_backup_begins_after_its_barrier(void **state) {
+    struct world *world = *state;
+    world->holds = true;
+    ask(world, "GRAMME.BACKUP /backup", "");
+    assert_int_equal(world->backups_asked, 0);
+    world_release_all(world);
+    assert_int_equal(world->backups_asked, 1);
+    assert_true(view_has(world_take(world), "-BUSY"));
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_replies_come_as_if_each_command_were_done_at_once),
         cmocka_unit_test(test_runs_change_no_reply),
+        cmocka_unit_test_setup_teardown(test_a_backup_begins_after_its_barrier, world_setup, world_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
