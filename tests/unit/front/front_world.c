@@ -11,6 +11,7 @@
 #include "wire/resp_writer.h"
 #include "wire/script_message.h"
 #include "sim/clients/old_elements.h"
+#include "wire/thread_question.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -199,7 +200,8 @@ static void do_ask_threads(struct world *world, struct view question, struct res
     struct front *fronts[] = {world->front, world->other};
     struct listing_answer answer = {0};
     struct buffer answers = {0};
-    for (size_t i = 0; i < 2 && fronts[i] != NULL; i++) {
+    const bool is_for_core = question.size == 1 && question.data[0] == THREAD_BARRIER;
+    for (size_t i = 0; i < 2 && fronts[i] != NULL && !is_for_core; i++) {
         write_sized(&answers, ask_thread(world, fronts[i], question));
     }
     answer.keys = buffer_view(&answers);
