@@ -170,6 +170,7 @@ static const struct {
     {"gramme_accept_rounds", NULL, "Batches of log changes that this leader has sent to its followers"},
     {"gramme_confirm_rounds", NULL, "Times that this leader asked its followers for an answer without sending changes"},
     {"gramme_intents", NULL, "Writes and prepared transactions in the logs that this node leads"},
+    {"gramme_log_bytes", NULL, "Size of the writes and prepared transactions in this node's logs, also as a follower"},
     {"gramme_stuck_transactions", NULL,
      "Prepared transactions that have waited over 5 s for their outcome, with their keys locked"},
     {"gramme_prepared_transactions", NULL, "Prepared entries of transactions that this leader has appended"},

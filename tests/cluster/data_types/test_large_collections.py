@@ -316,8 +316,9 @@ def test_a_wiped_replica_fetches_every_element():
     with Cluster(3, settings=SETTINGS) as cluster:
         first, _, wiped = cluster.nodes
         add_to_all(first, numbers, 200)
-        # If the leader took the last commit index along, its successor would change a key during the copy.
-        wait_until(lambda: all(metric(node, "intents") == 0 for node in cluster.nodes), "the logs' entries are retired")
+        # Followers retire entries after their leader. One that still had the last write would send it to the wiped
+        # node with its log, and an ingestion replaces no key.
+        wait_until(lambda: all(metric(node, "log_bytes") == 0 for node in cluster.nodes), "every log is empty")
         wipe(cluster, wiped)
         wait_until(lambda: metric(wiped, "filling_ingested") == len(KINDS), "the collections are ingested")
         wait_caught_up(wiped, 0)

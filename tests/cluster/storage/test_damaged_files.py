@@ -45,7 +45,7 @@ def frames(journal):
 
 def damage_a_table(node):
     """Its name. What a node has is in tables once it has stopped. An entry left in a log would restore its key."""
-    wait_until(lambda: node.info("all")["gramme_intents"] == "0", "the logs are empty")
+    wait_until(lambda: node.info("all")["gramme_log_bytes"] == "0", "the logs are empty")
     node.stop()
     table = tables_of_keys(node.folder)[-1]
     flip(table, os.path.getsize(table) // 3)
