@@ -2,6 +2,7 @@
 
 #include "sim/world/cluster.h"
 #include "sim/regions/regional_keys.h"
+#include "sim/world/tunnel_taps.h"
 #include "wire/frame.h"
 #include "wire/region_message.h"
 #include "wire/tunnel_message.h"
@@ -32,6 +33,7 @@ struct connection {
     bool is_reset;                  /* its bytes are lost, and its end passes any cut */
     bool is_over;                   /* freed when nothing is under way */
     uint32_t handshake_messages[2]; /* [sender] */
+    struct tunnel_taps taps;
 };
 
 enum delivery_kind { DELIVERY_BYTES, DELIVERY_END };
@@ -60,6 +62,7 @@ static void connection_free(struct network *network, struct connection *connecti
     list_remove(&connection->all);
     buffer_release(&connection->ends[0].greeting);
     buffer_release(&connection->ends[1].greeting);
+    tunnel_taps_release(&connection->taps);
     pool_give(&network->connection_pool, connection);
 }
 
@@ -331,8 +334,31 @@ static void send_late(struct network *network, struct connection *connection, ui
     note_wait(network, network->world->now.ns + delay_ns);
 }
 
-static void report_crossing(struct network *network, struct node *from, struct node *to, struct view bytes) {
-    while (from->region != to->region && bytes.size > 0) {
+static void report_crossing(struct network *network, struct node *from, struct node *to, uint8_t kind,
+                            struct view body) {
+    regional_keys_check_sent(to, kind, body);
+    if (network->on_crossing != NULL) {
+        network->on_crossing(network->observer, from, to, kind, body);
+    }
+}
+
+static void report_relayed(struct network *network, struct connection *connection, uint32_t end, struct view body) {
+    struct node *from = &network->cluster->nodes[connection->nodes[end]];
+    struct message_tunnel message;
+    struct tunnel_tap *tap =
+        message_decode_tunnel(body, &message) ? tunnel_taps_take(&connection->taps, end, &message) : NULL;
+    struct node *to = tap != NULL ? cluster_node_of(network->cluster, tap->receiver) : NULL;
+    for (struct frame frame; to != NULL && to->region != from->region &&
+                             frame_reader_next(&tap->reader, &message.bytes, &frame) == FRAME_READY;) {
+        report_crossing(network, from, to, frame.kind, frame.body);
+    }
+}
+
+/* A tunnel to another region may begin with a hop within the region. */
+static void report_crossings(struct network *network, struct connection *connection, uint32_t end, struct view bytes) {
+    struct node *from = &network->cluster->nodes[connection->nodes[end]];
+    struct node *to = &network->cluster->nodes[connection->nodes[1 - end]];
+    while (network->cluster->options.regions.founders > 0 && bytes.size > 0) {
         const size_t size = message_bytes(bytes);
         uint32_t length;
         memcpy(&length, bytes.data, sizeof(length));
@@ -342,11 +368,13 @@ static void report_crossing(struct network *network, struct node *from, struct n
             length -= tagged + (uint32_t)sizeof(tagged);
         }
         const struct view body = view_slice(bytes, FRAME_HEADER_BYTES, length);
-        regional_keys_check_sent(to, bytes.data[4], body);
-        if (network->on_crossing != NULL) {
-            network->on_crossing(network->observer, from, to, bytes.data[4], body);
+        if (bytes.data[4] == MESSAGE_TUNNEL) {
+            report_relayed(network, connection, end, body);
         }
-        network->crossed_bytes[from->region][to->region] += size;
+        if (from->region != to->region) {
+            report_crossing(network, from, to, bytes.data[4], body);
+            network->crossed_bytes[from->region][to->region] += size;
+        }
         bytes = view_slice(bytes, size, bytes.size - size);
     }
 }
@@ -391,11 +419,10 @@ static void send_pieces(struct network *network, struct connection *connection, 
 void network_send(struct network *network, struct connection *connection, bool from_dialer, struct view bytes) {
     const struct network_faults *faults = &network->faults;
     uint32_t to = from_dialer ? 1 : 0;
-    struct node *nodes = network->cluster->nodes;
     if (!connection->is_open || (network->unsent[connection->nodes[1 - to]] >> connection->nodes[to] & 1) != 0) {
         return;
     }
-    report_crossing(network, &nodes[connection->nodes[1 - to]], &nodes[connection->nodes[to]], bytes);
+    report_crossings(network, connection, 1 - to, bytes);
     if (faults->pieces) {
         send_pieces(network, connection, to, bytes);
     } else {

@@ -60,7 +60,7 @@ struct network {
     struct region_link links[SIM_REGIONS_MAX][SIM_REGIONS_MAX];
     uint64_t crossed_bytes[SIM_REGIONS_MAX][SIM_REGIONS_MAX]; /* sent so far */
     uint32_t unsent[SIM_PLACES]; /* a bit for each node to which this one sends nothing more before it crashes */
-    /* Each message that is sent to another region. The body is that of its first frame. */
+    /* Each message that is sent to another region, also through a relay. The body may be only its first frame. */
     void (*on_crossing)(void *observer, struct node *from, struct node *to, uint8_t kind, struct view body);
     void *observer;
     struct message_rule rules[MESSAGE_RULES_MAX];
