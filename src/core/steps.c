@@ -252,11 +252,13 @@ void shard_storage_read(struct shard *shard, struct partition partition, struct 
     (void)status; /* asked again in this step, storage answers the same */
     shard_step_begin(shard, moment);
     progress_disk_read(shard);
-    if (storage_holds_nodes(partition)) {
+    if (!storage_holds_nodes(partition)) {
+        (void)replica_wake(shard, key);
+    } else if (tree_nodes_generation_of(key) == STAGING_GENERATION) {
+        (void)staging_load(shard, storage_keys_of(partition));
+    } else {
         tree_nodes_on_read(shard, key);
-        return;
     }
-    (void)replica_wake(shard, key);
 }
 
 void shard_storage_scanned(struct shard *shard, const struct scan_page *page, struct moment moment) {

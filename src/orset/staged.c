@@ -60,8 +60,15 @@ void staged_announce(struct orset *cleared, struct hybrid_time time, enum value_
 bool staged_absorb(struct orset *staged, struct orset *cleared, size_t bytes_max) {
     struct update update = update_of(cleared);
     struct view reached = update_add_cells(&update, cleared, ALL_KEYS, bytes_max);
-    if (orset_status(cleared) != FOREST_COMPLETE || !view_equal(reached, ALL_KEYS.end) ||
-        orset_merge(staged, &update, (struct view){0}).paused_at.size > 0) {
+    if (orset_status(cleared) != FOREST_COMPLETE || !view_equal(reached, ALL_KEYS.end)) {
+        return false;
+    }
+    struct view rest = orset_merge(staged, &update, (struct view){0}).paused_at;
+    while (rest.size > 0 && bytes_max == SIZE_MAX && orset_status(staged) == FOREST_COMPLETE) {
+        staged->work_bytes = 0;
+        rest = orset_merge(staged, &update, rest).paused_at;
+    }
+    if (rest.size > 0) {
         return false;
     }
     seen_promote(staged, update.state.context);

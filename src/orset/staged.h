@@ -19,7 +19,7 @@ void staged_write_end(struct orset_write *write);
  * its writes, and not before the time of those elements. */
 void staged_announce(struct orset *cleared, struct hybrid_time time, enum value_type kind, struct wall_time expires_at);
 /* Merges all of `cleared` into the staged collection. Returns false, and leaves the staged view unusable, if `cleared`
- * has more than about `bytes_max` of cells or the merge would take more than a step. */
+ * has more than about `bytes_max` of cells or the merge would take more than a step. SIZE_MAX lifts both limits. */
 bool staged_absorb(struct orset *staged, struct orset *cleared, size_t bytes_max);
 
 #endif

@@ -96,6 +96,12 @@ void transfer_step_encode(struct buffer *buffer, const struct transfer_step *ste
         write_bytes(buffer, step->renew.locks);
         return;
     }
+    if (step->kind == TRANSFER_FIND) {
+        write_u64(buffer, step->find.tree);
+        write_u64(buffer, step->find.write.actor);
+        write_varint(buffer, step->find.write.n);
+        return;
+    }
     if (step->kind == TRANSFER_SLICE) {
         write_varint(buffer, step->slice.lock);
         write_varint(buffer, step->slice.lease_ms);
@@ -113,6 +119,7 @@ void transfer_step_encode(struct buffer *buffer, const struct transfer_step *ste
     write_varint(buffer, append->lease_ms);
     write_u8(buffer, (uint8_t)append->kind);
     write_u8(buffer, append->is_last ? 1 : 0);
+    write_u8(buffer, append->is_for_log ? 1 : 0);
     write_varint(buffer, append->rank);
     write_bytes(buffer, append->elements);
 }
@@ -136,6 +143,7 @@ static bool read_append(struct reader *reader, struct append_request *ret_append
     ret_append->lease_ms = (uint32_t)read_bounded(reader, UINT32_MAX);
     ret_append->kind = read_kind(reader);
     ret_append->is_last = read_u8(reader) != 0;
+    ret_append->is_for_log = read_u8(reader) != 0;
     ret_append->rank = read_bounded(reader, RANK_MAX);
     ret_append->elements = read_bytes(reader, reader_left(reader));
     return !reader->failed && ret_append->tree != 0 && ret_append->first.actor != 0 && ret_append->first.n != 0 &&
@@ -151,6 +159,12 @@ bool transfer_step_decode(struct view bytes, struct transfer_step *ret_step) {
         ret_step->renew.lease_ms = (uint32_t)read_bounded(&reader, UINT32_MAX);
         ret_step->renew.locks = read_bytes(&reader, reader_left(&reader));
         return !reader.failed;
+    }
+    if (kind == TRANSFER_FIND) {
+        *ret_step = (struct transfer_step){.kind = TRANSFER_FIND, .find.tree = read_u64(&reader)};
+        ret_step->find.write.actor = read_u64(&reader);
+        ret_step->find.write.n = read_varint(&reader);
+        return reader_finished(&reader);
     }
     *ret_step = (struct transfer_step){.kind = kind == TRANSFER_SLICE ? TRANSFER_SLICE : TRANSFER_APPEND};
     return kind == TRANSFER_SLICE ? read_slice(&reader, &ret_step->slice)

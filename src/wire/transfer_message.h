@@ -4,8 +4,9 @@
  *      step     = u8 1, varint lock, varint lease in ms, varint rank, varint cost,
  *                 sized selection                                                      SLICE; answered with elements
  *               | u8 2, u64 tree, u64 actor, varint n, u64 time, varint born, varint lease in ms, u8 kind,
- *                 u8 is last, varint rank, elements                                    APPEND
+ *                 u8 is last, u8 is for a log, varint rank, elements                   APPEND
  *               | u8 3, varint lease in ms, (varint lock)*                             RENEW
+ *               | u8 4, u64 tree, u64 actor, varint n                                FIND; answered with a u8
  *      install  = u64 tree, u8 kind, varint expires at */
 #ifndef GRAMME_WIRE_TRANSFER_MESSAGE_H
 #define GRAMME_WIRE_TRANSFER_MESSAGE_H
@@ -55,7 +56,8 @@ struct append_request {
     uint32_t lease_ms; /* the replica discards the tree if nothing more arrives for so long */
     enum value_type kind;
     bool is_last;
-    uint64_t rank; /* the number of elements that were sent before */
+    bool is_for_log; /* the last chunk is answered when the tree is durable */
+    uint64_t rank;   /* the number of elements that were sent before */
     struct view elements;
 };
 
@@ -66,8 +68,15 @@ struct renew_request {
     struct view locks;
 };
 
-/* The values are sent. */
-enum transfer_step_kind { TRANSFER_SLICE = 1, TRANSFER_APPEND = 2, TRANSFER_RENEW = 3 };
+/* Asks a replica for the tree that a committed write names (coordinator/tree_search.h). */
+struct find_request {
+    uint64_t tree;
+    struct dot write;
+};
+
+/* The values of both are sent. */
+enum tree_finding { TREE_IS_ABSENT, TREE_IS_STAGED, TREE_IS_INSTALLED };
+enum transfer_step_kind { TRANSFER_SLICE = 1, TRANSFER_APPEND = 2, TRANSFER_RENEW = 3, TRANSFER_FIND = 4 };
 
 struct transfer_step {
     enum transfer_step_kind kind;
@@ -75,6 +84,7 @@ struct transfer_step {
         struct slice_request slice;
         struct append_request append;
         struct renew_request renew;
+        struct find_request find;
     };
 };
 
@@ -82,7 +92,7 @@ void transfer_step_encode(struct buffer *buffer, const struct transfer_step *ste
 /* Borrows `bytes`, and checks the elements too. */
 bool transfer_step_decode(struct view bytes, struct transfer_step *ret_step);
 
-/* Replaces a key with a staged tree. It is the key's only change in a SETTLE (group_message.h). */
+/* Replaces a key with a staged tree. It is the key's only change in its transaction. */
 struct install_request {
     uint64_t tree;
     enum value_type kind;

@@ -1,7 +1,9 @@
 /* Arbitrary bytes as the messages of a transfer. A step that decodes must encode to the same step, and the elements of
- * an append must go into a staged collection without damage, which must then absorb a cleared one. */
+ * an append must go into a staged collection without damage, which must then absorb a cleared one. They are
+ * also read as a record of staged trees. */
 #include "orset/staged.h"
 #include "orset_store.h"
+#include "wire/staged_record.h"
 #include "wire/transfer_message.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -43,6 +45,23 @@ static void check_step(const struct transfer_step *step) {
     }
 }
 
+static void copy_record(struct view record, struct buffer *copy) {
+    struct reader items = reader_of(record);
+    for (struct staged_item item; staged_record_next(&items, &item);) {
+        staged_record_add(copy, &item);
+    }
+}
+
+static void check_record(struct view record) {
+    struct buffer once = {0};
+    struct buffer twice = {0};
+    copy_record(record, &once);
+    copy_record(buffer_view(&once), &twice);
+    ENSURE(buffer_size(&once) <= record.size && view_equal(buffer_view(&once), buffer_view(&twice)));
+    buffer_release(&once);
+    buffer_release(&twice);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     struct view bytes = view_of(data, size);
     struct transfer_step step;
@@ -52,6 +71,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     if (transfer_step_decode(bytes, &step)) {
         check_step(&step);
     }
+    check_record(bytes);
     ENSURE(!install_request_decode(bytes, &install) || (install.kind >= VALUE_FIELD && install.kind <= VALUE_ENTRY));
     if (element_list_check(bytes, VALUE_MEMBER, &count)) {
         struct view start = element_list_start(bytes, 3 * ELEMENT_COST_BYTES, &first_count);

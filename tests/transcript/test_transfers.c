@@ -6,8 +6,7 @@
 enum { FIELDS = 60 };
 
 /* Node A coordinates both keys, which are in one partition. */
-static struct group *group_with_source(void) {
-    struct group *group = group_new((struct rig_options){0});
+static struct group *with_source(struct group *group) {
     for (uint32_t i = 0; i < group->count; i++) {
         rig_key(group->rigs[i], "from", "ABC");
         rig_key_beside(group->rigs[i], "to", "from");
@@ -35,7 +34,7 @@ static uint64_t count_at(struct group *group, char member, const char *key) {
 
 static void every_replica_swaps_the_staged_tree_in(void **state) {
     (void)state;
-    struct group *group = group_with_source();
+    struct group *group = with_source(group_new((struct rig_options){0}));
     expect(group, 'A', "RENAME from to", "OK");
     group_run(group, 10);
     for (const char *member = "ABC"; *member != '\0'; member++) {
@@ -50,7 +49,7 @@ static void every_replica_swaps_the_staged_tree_in(void **state) {
 
 static void a_replica_without_the_tree_keeps_its_old_destination(void **state) {
     (void)state;
-    struct group *group = group_with_source();
+    struct group *group = with_source(group_new_sloppy((struct rig_options){0}));
     group->holds[MESSAGE_PUT] = true;
     rig_forget(group_rig(group, 'A'));
     client(group_rig(group, 'A'), "RENAME from to");
@@ -71,14 +70,14 @@ static void a_replica_without_the_tree_keeps_its_old_destination(void **state) {
 
 static void an_addition_that_the_commit_has_not_seen_survives(void **state) {
     (void)state;
-    struct group *group = group_with_source();
+    struct group *group = with_source(group_new_sloppy((struct rig_options){.read_quorum = 1, .write_quorum = 1}));
     group->holds[MESSAGE_PUT] = true;
     client(group_rig(group, 'A'), "RENAME from to");
     group_run(group, 50);
-    peer_dies(group_rig(group, 'B'), 'A');
     peer_dies(group_rig(group, 'C'), 'A');
+    peer_dies(group_rig(group, 'C'), 'B');
     group->held_for = 'A';
-    expect(group, 'B', "HSETNX to concurrent 1", ":1");
+    expect(group, 'C', "HSETNX to concurrent 1", ":1");
     group->held_for = 0;
     group_connect(group, 'A', "BC");
     group_deliver(group, 'C', MESSAGE_PUT);
@@ -89,7 +88,7 @@ static void an_addition_that_the_commit_has_not_seen_survives(void **state) {
 
 static void replacing_a_key_again_and_again_keeps_its_context_short(void **state) {
     (void)state;
-    struct group *group = group_with_source();
+    struct group *group = with_source(group_new((struct rig_options){0}));
     struct arena arena = {0};
     for (int i = 0; i < 6; i++) {
         expect(group, 'A', "COPY from to REPLACE", ":1");

@@ -336,7 +336,6 @@ static bool survey(struct restore_collection *collection) {
     counts.header.state.registers = step.state.registers;
     collection->count = orset_header_count(&counts.header);
     collection->facts = facts_of(collection, &counts);
-    collection->facts.digest = collection->digest;
     collection->actor = collection->steps == 1 && context_names_all(collection, &step) ? 0 : collection->digest | 1;
     start_pass(collection);
     return true;
@@ -409,10 +408,6 @@ void restore_collection_renew(struct restore_collection *collection, uint64_t ac
     collection->step = 0;
     collection->actor = actor;
     collection->renewed_at = time;
-}
-
-void restore_collection_set_clock(struct restore_collection *collection, struct wall_time now) {
-    collection->now = now;
 }
 
 static struct registers renewed_registers(const struct restore_collection *collection) {

@@ -35,15 +35,12 @@ struct collection_facts {
     struct wall_time expires_at;
     uint64_t expiring_fields; /* the part of `length` that has a TTL of its own */
     struct field_expiries field_expiries;
-    uint64_t digest; /* of all elements; the same in every restore of these backups */
 };
 
 struct view collection_length_command(enum value_type kind);
 struct collection_facts restore_collection_facts(const struct restore_collection *collection);
 /* Starts again at the first step. The steps then have only what clients see, as new writes of that actor and time. */
 void restore_collection_renew(struct restore_collection *collection, uint64_t actor, struct hybrid_time time);
-/* Fields count as expired by this time from now on. Two passes with the same time give each element the same dot. */
-void restore_collection_set_clock(struct restore_collection *collection, struct wall_time now);
 /* The next step, which is valid until the next call. False if a record that the first pass read has become unreadable.
  */
 bool restore_collection_next(struct restore_collection *collection, struct update *ret_update);

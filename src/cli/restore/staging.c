@@ -22,7 +22,6 @@ struct staged_key {
     uint8_t database;
     struct view name;
     struct view temporary;
-    struct view marker; /* exists while the real key is being filled */
 };
 
 static const struct resp_reply *ask(const struct staged_key *key, const struct view *words, size_t count) {
@@ -80,47 +79,31 @@ void staging_clean_up(struct remote *remote) {
     arena_release(&arena);
 }
 
-/* The elements' actor and time. */
-struct fill_plan {
-    uint64_t actor;
-    struct hybrid_time time;
-    bool is_in_place;
-    bool has_begun;
-};
-
-/* In place, a later step applies only to the collection that the first has begun. The outcome is STAGING_KEPT if a
- * client has deleted or replaced that. */
-static enum staging_outcome fill(const struct staged_key *key, struct fill_plan plan,
-                                 struct restore_collection *collection) {
+static bool fill(const struct staged_key *key, struct restore_collection *collection) {
     const struct object nothing = object_empty();
     struct buffer encoded = {0};
     struct arena arena = {0};
-    enum staging_outcome outcome = STAGING_RESTORED;
-    restore_collection_renew(collection, plan.actor, plan.time);
-    for (uint32_t i = 0; outcome == STAGING_RESTORED && i < restore_collection_steps(collection); i++) {
+    bool is_good = true;
+    restore_collection_renew(collection, random_number(), key->staging->time);
+    for (uint32_t i = 0; is_good && i < restore_collection_steps(collection); i++) {
         struct update step;
         if (!restore_collection_next(collection, &step)) {
-            (void)fail(key->staging, VIEW("a backup became unreadable during the restore"));
-            outcome = STAGING_FAILED;
+            is_good = fail(key->staging, VIEW("a backup became unreadable during the restore"));
         } else if (step.piece_count > 0) {
             arena_reset(&arena);
             buffer_clear(&encoded);
             const struct object object = part_of_update(&nothing, &step, &arena);
             object_encode(&encoded, &object);
-            const struct view words[] = {VIEW("GRAMME.RESTORE"), plan.is_in_place ? key->name : key->temporary,
-                                         buffer_view(&encoded), VIEW("XX")};
-            const struct resp_reply *reply = restore_room_take(key->staging->sender, buffer_size(&encoded))
-                                                 ? ask(key, words, plan.is_in_place && plan.has_begun ? 4 : 3)
-                                                 : &reply_null;
-            outcome = !succeeded(key->staging, reply)       ? STAGING_FAILED
-                      : view_equal(reply->text, VIEW("OK")) ? STAGING_RESTORED
-                                                            : STAGING_KEPT;
-            plan.has_begun = true;
+            const struct resp_reply *reply =
+                restore_room_take(key->staging->sender, buffer_size(&encoded))
+                    ? ask(key, WORDS(VIEW("GRAMME.RESTORE"), key->temporary, buffer_view(&encoded)))
+                    : &reply_null;
+            is_good = succeeded(key->staging, reply) && view_equal(reply->text, VIEW("OK"));
         }
     }
     buffer_release(&encoded);
     arena_release(&arena);
-    return outcome;
+    return is_good;
 }
 
 static bool has_full_length(const struct staged_key *key, struct view name) {
@@ -186,130 +169,35 @@ static enum staging_outcome build_and_rename(const struct staged_key *key, struc
         staging->error[0] = '\0';
         const struct resp_reply *listed =
             remote_ask(staging->remote, NULL, 0, WORDS(VIEW("SADD"), VIEW(STAGING_LIST), stored_temporary));
-        const struct fill_plan plan = {.actor = random_number(), .time = staging->time};
-        const bool is_built = succeeded(staging, listed) && fill(key, plan, collection) == STAGING_RESTORED;
-        outcome = is_built ? install(key) : STAGING_FAILED;
+        outcome = succeeded(staging, listed) && fill(key, collection) ? install(key) : STAGING_FAILED;
         discard(staging->remote, stored_temporary);
     } while (outcome == STAGING_FAILED && strcmp(staging->error, COPY_IS_LOST) == 0 && ++attempts < ATTEMPTS);
     return outcome;
 }
 
-/* ---- a linearizable collection that is too large to rename ---- */
-
-static bool exists(const struct staged_key *key, struct view name) {
-    return ask(key, WORDS(VIEW("EXISTS"), name))->integer == 1;
-}
-
-/* The elements must be later than the key's last TTL and its deletion, which can both be later than the restore's
- * start.
- */
-static struct hybrid_time present_time(const struct staged_key *key) {
-    const struct resp_reply *time = ask(key, WORDS(VIEW("TIME")));
-    const uint64_t ms = text_number(reply_item(time, 0)->text) * 1000 + text_number(reply_item(time, 1)->text) / 1000;
-    return hybrid_time_max(key->staging->time, hybrid_time_of_wall((struct wall_time){ms + 1}));
-}
-
-/* The TTL that came with the elements loses to the key's history if the leader's clock is ahead. */
-static bool set_expiry(const struct staged_key *key) {
-    char text[24];
-    const struct view ms = view_of(text, (size_t)snprintf(text, sizeof(text), "%" PRIu64, key->facts.expires_at.ms));
-    return succeeded(key->staging, key->facts.expires_at.ms != 0 ? ask(key, WORDS(VIEW("PEXPIREAT"), key->name, ms))
-                                                                 : ask(key, WORDS(VIEW("PERSIST"), key->name)));
-}
-
-/* Each run derives the same writes from the time. */
-static enum staging_outcome fill_real_key(const struct staged_key *key, struct hybrid_time time, bool has_begun,
-                                          struct restore_collection *collection) {
-    const struct fill_plan plan = {.actor = hash64(view_of(&time, sizeof(time)), key->facts.digest) | 1,
-                                   .time = time,
-                                   .is_in_place = true,
-                                   .has_begun = has_begun};
-    restore_collection_set_clock(collection, hybrid_time_wall(time));
-    const enum staging_outcome outcome = fill(key, plan, collection);
-    return outcome != STAGING_FAILED && has_expired(&key->facts) ? STAGING_EXPIRED : outcome;
-}
-
-static enum staging_outcome begin_in_place(const struct staged_key *key, struct restore_collection *collection) {
-    struct staging *staging = key->staging;
-    if (!staging->replaces && exists(key, key->name)) {
-        return STAGING_KEPT;
-    }
-    if (staging->replaces && !succeeded(staging, ask(key, WORDS(VIEW("DEL"), key->name)))) {
-        return STAGING_FAILED;
-    }
-    const struct hybrid_time time = present_time(key);
-    char text[48];
-    (void)snprintf(text, sizeof(text), "%" PRIu64 " %" PRIu64, time.value, key->facts.digest);
-    if (!succeeded(staging, ask(key, WORDS(VIEW("SET"), key->marker, view_of_string(text))))) {
-        return STAGING_FAILED;
-    }
-    const enum staging_outcome outcome = fill_real_key(key, time, false, collection);
-    /* A concurrent restore with --replace has a marker of its own. */
-    if (outcome == STAGING_KEPT && view_equal(ask(key, WORDS(VIEW("GET"), key->marker))->text, view_of_string(text))) {
-        (void)ask(key, WORDS(VIEW("DEL"), key->marker));
-    }
-    return outcome == STAGING_RESTORED && !set_expiry(key) ? STAGING_FAILED : outcome;
-}
-
-/* Returns false unless the marker is that of this collection. */
-static bool parse_marker(const struct staged_key *key, struct view marker, struct hybrid_time *ret_time) {
-    uint64_t digest;
-    return view_to_uint64(view_take_until(&marker, ' '), &ret_time->value) && ret_time->value != 0 &&
-           view_to_uint64(marker, &digest) && digest == key->facts.digest;
-}
-
-/* ---- one key ---- */
-
 /* It starts like the real key, so it has the same database and keyspace. */
-static void name_helper_key(struct buffer *name, struct view stored, uint64_t number) {
+static void name_temporary(struct buffer *name, struct view stored) {
     enum { KEPT_BYTES_MAX = 1024 };
     char suffix[64];
     buffer_append(name, stored.data, stored.size < KEPT_BYTES_MAX ? stored.size : KEPT_BYTES_MAX);
-    buffer_append(name, suffix, (size_t)snprintf(suffix, sizeof(suffix), TEMPORARY_MARK "%016" PRIx64, number));
-}
-
-static enum staging_outcome restore_key(const struct staged_key *key, struct view stored_temporary,
-                                        struct restore_collection *collection) {
-    struct staging *staging = key->staging;
-    const struct resp_reply *marker = ask(key, WORDS(VIEW("GET"), key->marker));
-    bool is_marked = marker->kind == RESP_REPLY_BULK;
-    struct hybrid_time time;
-    const bool is_begun = is_marked && parse_marker(key, marker->text, &time);
-    const bool is_kept = !staging->replaces && exists(key, key->name);
-    if (is_kept && !is_begun) {
-        return STAGING_KEPT;
-    }
-    enum staging_outcome outcome =
-        is_kept ? fill_real_key(key, time, true, collection) : build_and_rename(key, stored_temporary, collection);
-    /* Only the cluster can tell whether a rename fits, because the limits depend on its memory and on the encoding. */
-    const struct view error = view_of_string(staging->error);
-    if (!is_kept && outcome == STAGING_FAILED && view_starts_with(error, VIEW("ERR ")) &&
-        text_contains(error, "linearizable keys")) {
-        outcome = begin_in_place(key, collection);
-        is_marked = outcome != STAGING_KEPT;
-    }
-    if (is_marked && outcome != STAGING_FAILED) {
-        (void)ask(key, WORDS(VIEW("DEL"), key->marker));
-    }
-    return outcome;
+    buffer_append(name, suffix,
+                  (size_t)snprintf(suffix, sizeof(suffix), TEMPORARY_MARK "%016" PRIx64, random_number()));
 }
 
 enum staging_outcome staging_restore(struct staging *staging, struct view stored_key,
                                      struct restore_collection *collection) {
     struct buffer temporary = {0};
-    struct buffer marker = {0};
-    name_helper_key(&temporary, stored_key, random_number());
+    name_temporary(&temporary, stored_key);
     buffer_append_view(&temporary, staging->replaces ? VIEW("") : VIEW(RESTORE_BACKDATED_SUFFIX));
-    name_helper_key(&marker, stored_key, hash64(stored_key, 0));
     const struct staged_key key = {.staging = staging,
                                    .facts = restore_collection_facts(collection),
                                    .database = database_of_key(stored_key),
                                    .name = database_strip(stored_key),
-                                   .temporary = database_strip(buffer_view(&temporary)),
-                                   .marker = database_strip(buffer_view(&marker))};
+                                   .temporary = database_strip(buffer_view(&temporary))};
     staging->error[0] = '\0';
-    const enum staging_outcome outcome = restore_key(&key, buffer_view(&temporary), collection);
+    const bool is_kept = !staging->replaces && ask(&key, WORDS(VIEW("EXISTS"), key.name))->integer == 1;
+    const enum staging_outcome outcome =
+        is_kept ? STAGING_KEPT : build_and_rename(&key, buffer_view(&temporary), collection);
     buffer_release(&temporary);
-    buffer_release(&marker);
     return outcome;
 }

@@ -3,11 +3,7 @@
  *      listed in STAGING_LIST --> filled, step by step --> length checked --> renamed --> unlisted
  *
  * Invariant: the real key gets the whole collection or nothing. The temporary name is random, so others can only delete
- * that key, and then its length is wrong or the rename fails.
- *
- * The exception is a linearizable collection that is too large to rename. The real key is then filled step by step,
- * while a marker key has the time of the elements and their digest. A later restore of the same collection sends the
- * same writes again. The cluster ignores those that it has seen, so the changes of clients stay. */
+ * that key, and then its length is wrong or the rename fails. */
 #ifndef GRAMME_CLI_RESTORE_STAGING_H
 #define GRAMME_CLI_RESTORE_STAGING_H
 
@@ -30,7 +26,8 @@ struct staging {
 
 /* Whether the stored name is STAGING_LIST or that of a temporary key or a marker. */
 bool staging_owns_key(struct view stored);
-/* Whether the record is the marker of a collection that was half filled when the backup was taken. */
+/* Whether the record is a marker, which a restore of release 0.6.0 kept while it filled a large linearizable collection
+ * in place. The backup then has only a part of that collection. */
 bool staging_is_marker(const struct backup_key *key);
 /* Deletes what interrupted restores have left behind. */
 void staging_clean_up(struct remote *remote);

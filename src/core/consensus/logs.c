@@ -207,15 +207,19 @@ static void tick_leaders(struct shard *shard, bool sweeps) {
     }
 }
 
-/* A leader that cannot merge a write would keep its key locked for ever, so another replica must lead. */
-static void retry_failed_merges(struct shard *shard) {
+/* A leader that cannot merge a write would keep its key locked for ever, so another replica must lead. An entry that
+ * a follower keeps that long cannot be retired without it, so the follower gets the write by anti-entropy. */
+static void retry_failed_merges(struct shard *shard, bool sweeps) {
     if (!shard->acceptors->has_failed_merges) {
         return;
     }
     shard->acceptors->has_failed_merges = false;
     LIST_FOR_EACH (struct acceptor, acceptor, open, &shard->acceptors->open) {
-        if (merging_retry(shard, acceptor) && leader_owns_log(leader_find(shard, acceptor->partition))) {
+        const bool is_overdue = merging_retry(shard, acceptor);
+        if (is_overdue && leader_owns_log(leader_find(shard, acceptor->partition))) {
             leader_step_aside(shard, acceptor->partition);
+        } else if (is_overdue && sweeps) {
+            shard->up.compare_soon(shard, acceptor->partition);
         }
     }
 }
@@ -253,7 +257,7 @@ void logs_tick(struct shard *shard, void (*wake_leader)(struct shard *shard, str
     }
     tick_leaders(shard, sweeps);
     leaders_check_retirement(shard);
-    retry_failed_merges(shard);
+    retry_failed_merges(shard, sweeps);
     wake_lingering_logs(shard, wake_leader);
     expiry_time_tick(shard, wake_leader);
     acceptors_release_idle_reports(shard);

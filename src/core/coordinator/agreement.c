@@ -11,6 +11,7 @@
 #include "coordinator/no_ops.h"
 #include "coordinator/repeats.h"
 #include "coordinator/rerouting.h"
+#include "coordinator/tree_search.h"
 #include "coordinator/versioning.h"
 #include "coordinator/attempts.h"
 #include "links/lane.h"
@@ -311,6 +312,8 @@ enum storage_status agreement_merge(struct shard *shard, const struct log_entry 
         write->delta.size > 0 ? merge_write_from_log(shard, entry->partition, write, holder) : STORAGE_FOUND;
     if (status == STORAGE_FOUND && holder != NULL) {
         take_merge(shard, holder, write->delta);
+    } else if (status == STORAGE_ERROR) {
+        tree_search_begin(shard, entry->partition, write);
     }
     return status;
 }

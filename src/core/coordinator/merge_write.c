@@ -9,6 +9,7 @@
 #include "regions/shipping.h"
 #include "replica/change_times.h"
 #include "replica/collections/collections.h"
+#include "replica/collections/staging.h"
 #include "replica/cache/horizons.h"
 #include "replica/label.h"
 #include "replica/replica_answers.h"
@@ -79,6 +80,7 @@ static enum storage_status merge_with_copy(struct shard *shard, struct partition
     if (lock != NULL) {
         return merge_write_under_lock(shard, lock, copy, delta, result);
     }
+    pace = staging_named_by(delta) != 0 ? MERGE_AT_ONCE : pace; /* a merge that pauses installs no tree */
     if (pace == MERGE_MAY_USE_TASK) {
         status = collections_merge_any_size(shard, partition, key, copy, delta, result);
     }

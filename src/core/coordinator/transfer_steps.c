@@ -3,6 +3,7 @@
 #include "coordinator/locks.h"
 #include "coordinator/long_locks.h"
 #include "coordinator/merge_write.h"
+#include "coordinator/tree_search.h"
 #include "replica/collections/staging.h"
 #include "types/bounded_source.h"
 #include "types/orset_source.h"
@@ -107,6 +108,8 @@ bool transfer_steps_answer(struct shard *shard, const struct operation *operatio
                 long_locks_renew(shard, step.renew.locks, step.renew.lease_ms) ? OUTCOME_DONE : OUTCOME_UNCHANGED;
         } else if (step.kind == TRANSFER_SLICE) {
             is_served = serve_slice(shard, operation->key, &step.slice, &result);
+        } else if (step.kind == TRANSFER_FIND) {
+            is_served = tree_search_answer(shard, operation->key, &step.find, &result);
         } else {
             is_served = staging_append(shard, operation->key, &step.append, &result);
         }

@@ -54,6 +54,9 @@ static void scan_on(struct shard *shard) {
     if (sweep->is_scanning || sweep->scans_left == 0 || (sweep->state == SWEEP_IDLE && !choose_partition(shard))) {
         return;
     }
+    if (sweep->state == SWEEP_NODES && !staging_load(shard, sweep->partition)) {
+        return;
+    }
     bool scans_nodes = sweep->state == SWEEP_PROBING || sweep->state == SWEEP_NODES;
     sweep->scans_left--;
     const struct scan_range range = {sweep->state == SWEEP_HINTS ? STORAGE_HINTS : STORAGE_OBJECTS,
@@ -150,8 +153,9 @@ static void delete_orphans(struct shard *shard, const struct storage_scanned *re
         sort_live(shard);
     }
     for (uint32_t i = 0; i < count; i++) {
-        bool is_useless =
-            records[i].status == STORAGE_DAMAGED || !is_live(&sweep->live, tree_nodes_generation_of(records[i].key));
+        const uint64_t generation = tree_nodes_generation_of(records[i].key);
+        bool is_useless = records[i].status == STORAGE_DAMAGED ||
+                          (generation != STAGING_GENERATION && !is_live(&sweep->live, generation));
         if (is_useless && !MUTANT(NODES_UNSWEPT)) {
             tree_nodes_delete_record(shard, sweep->partition, records[i].key);
         }

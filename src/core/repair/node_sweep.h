@@ -7,7 +7,8 @@
  *                 v        that are in use         of all others
  *               IDLE, if the partition has no nodes
  *
- * Invariant: a generation is spared if a header had it during the scans, or got it since they began. */
+ * Invariant: a generation is spared if a header or a staged tree had it during the scans, or got it since they began.
+ */
 #ifndef GRAMME_CORE_REPAIR_NODE_SWEEP_H
 #define GRAMME_CORE_REPAIR_NODE_SWEEP_H
 

@@ -10,6 +10,7 @@
 #include "regions/shipping.h"
 #include "repair/equalizing.h"
 #include "repair/fence.h"
+#include "replica/collections/staging.h"
 #include "replica/collections/collection_work.h"
 #include "replica/hints/deferred_hints.h"
 #include "replica/due.h"
@@ -798,7 +799,7 @@ static bool is_purging_blocked(const struct shard *shard) {
 
 void reaper_beat(struct shard *shard) {
     struct reaper *reaper = shard->reaper;
-    uint64_t wanted = equalizing_wanted_epoch(shard);
+    uint64_t wanted = max_u64(equalizing_wanted_epoch(shard), staging_wanted_epoch(shard));
     struct hybrid_time time = {0};
     LIST_FOR_EACH_SAFE (struct candidates, candidates, waiting, &reaper->waiting) {
         uint64_t number = candidates->state == CANDIDATES_PROVEN ? candidates->number : 0;

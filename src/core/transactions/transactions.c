@@ -11,9 +11,9 @@
 #include "links/lane.h"
 #include "links/notifications.h"
 #include "members/flush.h"
+#include "replica/collections/tree_nodes.h"
 #include "shared/kept_operation.h"
 #include "shared/shard_state.h"
-#include "transactions/commit/atomic_batch.h"
 #include "transactions/commit/commit_pause.h"
 #include "transactions/lock_leases.h"
 #include "transactions/no_op_keys.h"
@@ -414,6 +414,7 @@ static void go_on_restarting(struct shard *shard, struct transaction *transactio
 static void begin_transfer(struct shard *shard, struct transaction *transaction, const struct operation *write) {
     struct transfer_lock *locks = ARENA_ARRAY(&shard->scratch, struct transfer_lock, transaction->key_count);
     struct transfer_lock *lock = locks;
+    const bool is_logged = transaction_is_logged(transaction);
     for (struct list_node *node = list_first(&transaction->keys); node != NULL;
          node = list_next(&transaction->keys, node), lock++) {
         struct transaction_key *key = CONTAINER_OF(node, struct transaction_key, link);
@@ -422,7 +423,7 @@ static void begin_transfer(struct shard *shard, struct transaction *transaction,
         transaction->destination = view_equal(lock->key, write->key) ? key : transaction->destination;
     }
     if (transaction->transfer != NULL &&
-        !transfer_resume(shard, transaction->transfer, locks, transaction->chance.wall)) {
+        !transfer_resume(shard, transaction->transfer, locks, transaction->chance.wall, is_logged)) {
         drop_transfer(transaction);
     }
     if (attempt_exists(&transaction->operation.attempt)) { /* no log would have its receipt */
@@ -438,8 +439,8 @@ static void begin_transfer(struct shard *shard, struct transaction *transaction,
         return;
     }
     if (transaction->transfer == NULL) {
-        transaction->transfer =
-            transfer_new(shard, transaction->number, write, locks, transaction->key_count, transaction->chance.wall);
+        transaction->transfer = transfer_new(shard, transaction->number, write, locks, transaction->key_count,
+                                             transaction->chance.wall, is_logged);
         list_push_back(&shard->transactions->with_transfers, &transaction->with_transfer);
         shard->transactions->transfers++;
         (void)lock_leases_extend_transfer(shard, transaction, transfer_deadline(transaction->transfer));
@@ -925,5 +926,5 @@ void transactions_figures(const struct shard *shard, const struct figure_list *l
     figure_count(list, VIEW("gramme_collection_node_requests"), shard->transactions->node_requests);
     figure_count(list, VIEW("gramme_collection_transfers"), shard->transactions->transfers);
     figure_count(list, VIEW("gramme_keys_held"), shard->coordinator->locks_granted);
-    figure_count(list, VIEW("gramme_groups_written"), shard->atomic_batches->written);
+    figure_count(list, VIEW("gramme_groups_written"), shard->tree_nodes->installs);
 }

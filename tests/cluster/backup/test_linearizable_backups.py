@@ -12,9 +12,9 @@ from backup.test_backup_guarantees import ACCOUNTS, PAY
 from backup.test_collected_backups import ALONE, collect, restore, result_of, run
 from backup.test_repeated_restores import interrupt, named
 from backup.test_restore_in_place import collections, describe, expect
-from harness import LINEARIZABLE, Cluster, encode, replies, run_tests, wait_until
+from harness import LINEARIZABLE, Cluster, run_tests, wait_until
 
-RENAMED_ELEMENTS_MAX = 131072
+ONE_STEP_ELEMENTS_MAX = 131072
 
 
 def back_up_under_transfers(cluster, folder):
@@ -60,32 +60,32 @@ def test_a_backup_under_transfers_has_all_keys_and_the_right_total():
             check(new.nodes[1])
 
 
-def test_a_collection_that_is_too_large_to_rename_is_restored_in_place():
-    count, later_ms = RENAMED_ELEMENTS_MAX + 1, int(time.time() * 1000) + DAY_MS
+def test_a_collection_that_is_too_large_for_one_step_is_restored_whole():
+    count, later_ms = ONE_STEP_ELEMENTS_MAX + 1, int(time.time() * 1000) + DAY_MS
+    items = [b"%d" % number for number in range(count)]
     with Folder() as folder, Cluster(1, settings={**ALONE, **LINEARIZABLE}) as cluster:
         node = cluster.nodes[0]
-        run(node, [["RPUSH", "list", *range(first, min(first + 5000, count))] for first in range(0, count, 5000)])
-        run(node, [["PEXPIREAT", "list", later_ms]])
-        (refusal,) = replies(node, [encode("RENAME", "list", "other")])
-        assert "on linearizable keys" in str(refusal) and "131072 elements" in str(refusal), refusal
-        path = collect(cluster, folder + "/whole")["path"]
+        run(node, [["RPUSH", "other", *range(first, min(first + 5000, count))] for first in range(0, count, 5000)])
+        run(node, [["PEXPIREAT", "other", later_ms], ["RENAME", "other", "list"]])
+        path = collect(cluster, folder)["path"]
         run(node, [["DEL", "list"]])
-        items = [b"%d" % number for number in range(count)]
-        interrupt(cluster, path, b"\r\nXX\r\n")
-        run(node, [["DEL", "list"], ["RPUSH", "list", "0"]])
+        interrupt(cluster, path, b"\r\nRENAMENX\r\n")
+        assert node.ask("EXISTS", "list") == 0
+        run(node, [["RPUSH", "list", "0"]])
         assert named(restore(cluster, path, code=1)) == {"existing-collections": ["list"]}
         assert run(node, [["KEYS", "*"], ["LLEN", "list"]]) == [[b"list"], 1], "a client has created this list"
-        interrupt(cluster, path, b"\r\nXX\r\n", "--replace")
-        assert 2 < node.ask("LLEN", "list") < count
-        half = collect(cluster, folder + "/half")["path"]
-        run(node, [["LPOP", "list"], ["LSET", "list", 0, "changed"], ["RPUSH", "list", "new"]])
-        assert restore(cluster, path)["restored"] == 1
-        assert run(node, [["KEYS", "*"], ["PEXPIRETIME", "list"]]) == [[b"list"], later_ms]
-        assert node.ask("LRANGE", "list", 0, -1) == [b"changed", *items[2:], b"new"]
-        assert restore(cluster, path, "--replace")["restored"] == 1
-        assert run(node, [["KEYS", "*"], ["PEXPIRETIME", "list"]]) == [[b"list"], later_ms]
-        assert node.ask("LRANGE", "list", 0, -1) == items
-        assert "half-restored" in named(restore(cluster, half, code=1))
+        for options in (["--replace"], []):
+            assert restore(cluster, path, *options)["restored"] == 1
+            assert run(node, [["KEYS", "*"], ["PEXPIRETIME", "list"]]) == [[b"list"], later_ms]
+            assert node.ask("LRANGE", "list", 0, -1) == items
+            run(node, [["DEL", "list"]])
+
+
+def test_a_backup_from_the_middle_of_a_restore_of_0_6_0_is_named():
+    """That release filled a large linearizable collection in place, and kept such a marker meanwhile."""
+    with Folder() as folder, Cluster(1, settings={**ALONE, **LINEARIZABLE}) as cluster:
+        run(cluster.nodes[0], [["RPUSH", "list", 0], ["SET", "list:gramme-restore:0123456789abcdef", "1 1"]])
+        assert "half-restored" in named(restore(cluster, collect(cluster, folder)["path"], code=1))
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""Commands that read or write a whole large collection. tests/scenarios/collections interrupts them."""
+"""Commands that read or write a whole large collection. tests/scenarios/transfers interrupts them."""
 
 import sys
 
@@ -119,6 +119,21 @@ def test_a_rename_on_disk_while_a_replica_is_down():
         cluster.kill(cluster.nodes[1])
         assert client.command("RENAME", "live", "other") == "OK"
         assert members(client, "other") == list(range(COUNT)) and total(cluster, "gramme_collection_transfers") == 1
+
+
+def test_a_rename_survives_a_kill_of_all_nodes():
+    """The reply comes before any store has the new key, so the nodes must find their staged trees again."""
+    with harness.Cluster(3, on_disk=True) as cluster:
+        with cluster.nodes[0].connect() as client:
+            fill_set(client, "set0", range(COUNT))
+        for turn in range(3):
+            assert cluster.nodes[turn].ask("RENAME", f"set{turn}", f"set{turn + 1}") == "OK"
+            for node in cluster.nodes:
+                node.kill()
+            cluster.start()
+            with cluster.nodes[0].connect() as client:
+                assert members(client, f"set{turn + 1}") == list(range(COUNT))
+                assert client.command("EXISTS", f"set{turn}") == 0
 
 
 if __name__ == "__main__":

@@ -144,13 +144,19 @@ static struct view kept_dots(const struct orset *set, const struct update *updat
 
 /* A write that installs a staged tree must not clear the key here unless that tree takes its place. */
 static enum storage_status install_staged(struct collection_access *access, const struct object *incoming,
-                                          const struct collection_merge *merge, struct object *merged) {
-    uint64_t tree = staging_named_by(incoming);
+                                          const struct merge_result *result, struct object *merged) {
+    const uint64_t tree = staging_named_by(incoming);
+    const size_t step_bytes = access->env.step_bytes;
     if (tree == 0) {
         return STORAGE_FOUND;
     }
-    size_t kept_bytes_max = 4 * (access->env.step_bytes + incoming->collection->bytes.size);
-    return merge->progress == MERGE_COMPLETE ? staging_install(access, tree, kept_bytes_max, merged) : STORAGE_ERROR;
+    if (result->is_repeated) {
+        staging_discard(access->shard, tree); /* it is still there if a catch-up was faster */
+        return STORAGE_FOUND;
+    }
+    const size_t kept_bytes_max =
+        step_bytes == SIZE_MAX ? SIZE_MAX : 4 * (step_bytes + incoming->collection->bytes.size);
+    return result->paused_at.size == 0 ? staging_install(access, tree, kept_bytes_max, merged) : STORAGE_ERROR;
 }
 
 struct part_merge {
@@ -235,10 +241,7 @@ static enum storage_status finish_merge(struct collection_access *access, const 
         ret_merge->progress = MERGE_DIFFERS;
     }
     struct object own = merge->merged;
-    enum storage_status status = install_staged(access, incoming, ret_merge, &own);
-    if (status != STORAGE_FOUND) {
-        return status;
-    }
+    const enum storage_status status = install_staged(access, incoming, &merge->result, &own);
     const struct object theirs = object_without_tree_values(incoming, arena);
     own.mark = object_is_absent(&copy->object) ? incoming->mark : own.mark;
     own.lifetime = object_is_absent(&copy->object) ? incoming->lifetime : own.lifetime;
@@ -247,9 +250,12 @@ static enum storage_status finish_merge(struct collection_access *access, const 
     ret_merge->is_changed = copy->is_flushed || !object_equal(&ret_merge->object, &copy->object);
     if (!lifetime_is_pinned(ret_merge->object.lifetime) && access->family == STORAGE_OBJECTS &&
         lifetime_is_over(replica_lifetime_of(shard, access->partition, access->key, copy, &ret_merge->object))) {
-        ret_merge->progress = MERGE_COMPLETE; /* storing it will evict the key, so there is nothing to fetch */
+        /* Storing it will evict the key, so there is nothing to fetch. A log may also be repeating a write whose staged
+         * tree has been installed and evicted since. */
+        ret_merge->progress = MERGE_COMPLETE;
+        return status == STORAGE_ERROR ? STORAGE_FOUND : status;
     }
-    return STORAGE_FOUND;
+    return status;
 }
 
 static enum storage_status merge_now(struct collection_access *access, const struct copy *copy,

@@ -1,12 +1,20 @@
 #include "replica/collections/staging.h"
 
 #include "orset/staged.h"
+#include "replica/collections/collection_work.h"
 #include "replica/collections/tree_nodes.h"
+#include "replica/label.h"
 #include "shared/cleanup.h"
 #include "shared/shard_state.h"
+#include "wire/staged_record.h"
 
 /* The store never refuses tree nodes, so this is what keeps a transfer from outrunning the disk. */
 enum { UNWRITTEN_APPENDS_MAX = 2 };
+/* Another shard may have heard of one more epoch than this one, and an entry holds back all after its own. */
+enum { EPOCH_MARGIN = 2 };
+enum { LOST_TREE_MS = 10000 };
+
+enum tree_state { TREE_GROWING, TREE_COMPLETE, TREE_DURABLE, TREE_LOST };
 
 struct staged_tree {
     struct list_node link;
@@ -20,7 +28,8 @@ struct staged_tree {
     struct blob header;
     uint64_t count; /* of the elements that were appended */
     uint32_t unwritten_appends;
-    bool is_complete;
+    enum tree_state state;
+    uint64_t last_epoch; /* DURABLE: it is discarded when this one has passed; 0 until its lease has ended */
 };
 
 /* ---- the list ---- */
@@ -35,25 +44,90 @@ static struct staged_tree *find(const struct shard *shard, uint64_t id) {
     return NULL;
 }
 
-static struct staged_tree *add(struct shard *shard, struct partition partition, struct view key,
-                               const struct append_request *append) {
+static struct staged_tree *add(struct shard *shard, const struct staged_item *item, enum tree_state state) {
     struct blob memory = blob_take(&shard->blobs, sizeof(struct staged_tree));
     struct staged_tree *tree = (void *)memory.data;
+    const struct partition partition = ring_partition_of_key(shard->ring, item->key);
     *tree = (struct staged_tree){
-        .id = append->tree,
-        .first = append->first,
-        .key = blob_copy(&shard->blobs, key),
+        .id = item->id,
+        .first = item->first,
+        .key = blob_copy(&shard->blobs, item->key),
         .partition = partition,
         .losses = shard->replica->losses[partition.value],
-        .generation = tree_nodes_new_generation(shard),
+        .generation = item->generation,
+        .header = blob_copy(&shard->blobs, item->header),
+        .count = item->count,
+        .state = state,
     };
-    cleanup_note_pending(shard, partition); /* a crash would orphan its nodes */
+    cleanup_note_pending(shard, partition); /* a start must find its record, or sweep its nodes */
     list_push_back(&shard->tree_nodes->staged, &tree->link);
     return tree;
 }
 
+/* ---- the record of durable trees ---- */
+
+static struct view record_key(struct partition partition, uint8_t key[TREE_NODE_KEY_BYTES_MAX]) {
+    return tree_nodes_record_key(STAGING_GENERATION, (struct tree_node_id){partition.value}, key);
+}
+
+static void store_record(struct shard *shard, struct partition partition) {
+    struct storage *storage = &shard->options.storage;
+    uint8_t room[TREE_NODE_KEY_BYTES_MAX];
+    const struct view key = record_key(partition, room);
+    struct buffer record = {0};
+    ENSURE(!shard->tree_nodes->may_have_staged[partition.value]);
+    LIST_FOR_EACH (const struct staged_tree, tree, link, &shard->tree_nodes->staged) {
+        if (tree->state == TREE_DURABLE && tree->partition.value == partition.value) {
+            staged_record_add(&record, &(struct staged_item){tree->id, tree->generation, tree->first, tree->count,
+                                                             blob_view(&tree->key), blob_view(&tree->header)});
+        }
+    }
+    if (buffer_size(&record) > 0) {
+        (void)storage->write(storage->self, STORAGE_OBJECTS, storage_nodes_of(partition), key, buffer_view(&record),
+                             DURABILITY_INTERVAL, 0);
+    } else {
+        tree_nodes_delete_record(shard, partition, key);
+    }
+    buffer_release(&record);
+}
+
+/* The repair of a damaged file may have taken some of their nodes, so the trees count as having lived through a loss.
+ */
+static void add_stored(struct shard *shard, struct partition partition, struct view record) {
+    struct reader items = reader_of(record);
+    struct orset_header header;
+    for (struct staged_item item; staged_record_next(&items, &item);) {
+        if (ring_partition_of_key(shard->ring, item.key).value == partition.value &&
+            orset_header_decode(item.header, &shard->scratch, &header)) {
+            add(shard, &item, TREE_DURABLE)->losses--;
+            tree_nodes_note_birth(shard, item.generation);
+        }
+    }
+}
+
+bool staging_load(struct shard *shard, struct partition partition) {
+    struct storage *storage = &shard->options.storage;
+    bool *may_have_staged = &shard->tree_nodes->may_have_staged[partition.value];
+    uint8_t room[TREE_NODE_KEY_BYTES_MAX];
+    struct view record;
+    if (*may_have_staged) {
+        const enum storage_status status = storage->read(storage->self, STORAGE_OBJECTS, storage_nodes_of(partition),
+                                                         record_key(partition, room), &record);
+        *may_have_staged = status == STORAGE_PENDING || status == STORAGE_ERROR;
+        if (status == STORAGE_FOUND) {
+            add_stored(shard, partition, record);
+        }
+    }
+    return !*may_have_staged;
+}
+
+/* ---- the end of a tree ---- */
+
 static void forget(struct shard *shard, struct staged_tree *tree) {
     list_remove(&tree->link);
+    if (tree->state == TREE_DURABLE) {
+        store_record(shard, tree->partition);
+    }
     blob_give(&shard->blobs, &tree->key);
     blob_give(&shard->blobs, &tree->header);
     struct blob memory = blob_lying_at(tree, sizeof(*tree));
@@ -65,17 +139,61 @@ static void discard(struct shard *shard, struct staged_tree *tree) {
     forget(shard, tree);
 }
 
+static bool may_lack_nodes(const struct shard *shard, const struct staged_tree *tree) {
+    return tree->losses != shard->replica->losses[tree->partition.value];
+}
+
+/* A loss seldom touches the tree, and an entry may depend on it. So a durable tree stays, and is verified later. */
 static bool is_usable(const struct shard *shard, const struct staged_tree *tree, struct view key) {
     return view_equal(blob_view(&tree->key), key) && replica_role(shard, tree->partition) == ROLE_HOLDER &&
-           tree->losses == shard->replica->losses[tree->partition.value];
+           (tree->state == TREE_DURABLE || !may_lack_nodes(shard, tree));
+}
+
+static bool has_expired(const struct shard *shard, struct staged_tree *tree) {
+    if (shard_now(shard).ns <= tree->expires.ns || tree->state != TREE_DURABLE) {
+        return shard_now(shard).ns > tree->expires.ns;
+    }
+    if (tree->last_epoch == 0 && label_is_learnt(shard)) {
+        tree->last_epoch = shard->label->heard + EPOCH_MARGIN;
+    }
+    return tree->last_epoch != 0 && tree->last_epoch <= shard->label->passed;
 }
 
 void staging_beat(struct shard *shard) {
     LIST_FOR_EACH_SAFE (struct staged_tree, tree, link, &shard->tree_nodes->staged) {
-        if (shard_now(shard).ns > tree->expires.ns || !is_usable(shard, tree, blob_view(&tree->key))) {
+        if (has_expired(shard, tree) || !is_usable(shard, tree, blob_view(&tree->key))) {
             discard(shard, tree);
         }
     }
+}
+
+uint64_t staging_wanted_epoch(const struct shard *shard) {
+    uint64_t wanted = 0;
+    LIST_FOR_EACH (const struct staged_tree, tree, link, &shard->tree_nodes->staged) {
+        wanted = tree->last_epoch > wanted ? tree->last_epoch : wanted;
+    }
+    return wanted;
+}
+
+void staging_discard(struct shard *shard, uint64_t id) {
+    struct staged_tree *tree = find(shard, id);
+    if (tree != NULL) {
+        discard(shard, tree);
+    }
+}
+
+void staging_give_up(struct shard *shard, struct view key, uint64_t id) {
+    if (find(shard, id) == NULL) {
+        add(shard, &(struct staged_item){.id = id, .key = key}, TREE_LOST)->expires =
+            instant_after_ms(shard_now(shard), LOST_TREE_MS);
+    }
+}
+
+/* ---- questions ---- */
+
+bool staging_has_durably(const struct shard *shard, struct view key, uint64_t id) {
+    const struct staged_tree *tree = find(shard, id);
+    return tree != NULL && tree->state == TREE_DURABLE && tree->unwritten_appends == 0 && is_usable(shard, tree, key);
 }
 
 void staging_mark_partitions(const struct shard *shard, bool *has_staged) {
@@ -87,6 +205,10 @@ void staging_mark_partitions(const struct shard *shard, bool *has_staged) {
 void staging_on_stored(struct shard *shard, uint64_t generation) {
     LIST_FOR_EACH (struct staged_tree, tree, link, &shard->tree_nodes->staged) {
         if (tree->generation == generation) {
+            if (may_lack_nodes(shard, tree)) {
+                collection_work_add(shard, tree->partition, blob_view(&tree->key), WORK_VERIFY);
+            }
+            shard->tree_nodes->installs++;
             forget(shard, tree);
             return;
         }
@@ -101,7 +223,7 @@ void staging_list_generations(const struct shard *shard, struct buffer *generati
 
 void staging_list_parts(const struct shard *shard, struct view key, struct buffer *parts) {
     LIST_FOR_EACH (const struct staged_tree, tree, link, &shard->tree_nodes->staged) {
-        if (view_equal(blob_view(&tree->key), key)) {
+        if (tree->state != TREE_LOST && view_equal(blob_view(&tree->key), key)) {
             const struct collection_part part = {
                 .form = PART_HEADER, .generation = tree->generation, .bytes = blob_view(&tree->header)};
             buffer_append(parts, &part, sizeof(part));
@@ -132,10 +254,18 @@ static void store_nodes(struct shard *shard, struct staged_tree *tree, const str
     tree_nodes_store(shard, owner, changes, count, DURABILITY_INTERVAL);
     blob_give(&shard->blobs, &tree->header);
     tree->header = blob_copy(&shard->blobs, part->bytes);
+    if (tree->state == TREE_DURABLE) {
+        store_record(shard, tree->partition);
+    }
 
+    const enum durability durability = tree->state == TREE_DURABLE ? DURABILITY_SYNC : DURABILITY_INTERVAL;
     struct waiting_write *waiting = waiting_write_new(shard, tree->id);
     waiting->is_staged = true;
-    if (storage->barrier(storage->self, DURABILITY_INTERVAL, (uint64_t)(uintptr_t)waiting) == STORAGE_PENDING) {
+    const enum storage_status status = storage->barrier(storage->self, durability, (uint64_t)(uintptr_t)waiting);
+    if (status == STORAGE_ERROR) {
+        shard_note_failed_store(shard);
+    }
+    if (status == STORAGE_PENDING) {
         tree->unwritten_appends++;
     } else {
         waiting_write_free(shard, waiting);
@@ -144,8 +274,8 @@ static void store_nodes(struct shard *shard, struct staged_tree *tree, const str
 
 void staging_on_written(struct shard *shard, uint64_t id) {
     struct staged_tree *tree = find(shard, id);
-    if (tree != NULL && tree->unwritten_appends > 0) {
-        tree->unwritten_appends--;
+    if (tree != NULL && tree->unwritten_appends > 0 && --tree->unwritten_appends == 0 && tree->state == TREE_DURABLE) {
+        collection_work_add(shard, tree->partition, blob_view(&tree->key), WORK_WAKE);
     }
 }
 
@@ -161,9 +291,9 @@ static enum forest_status add_elements(struct shard *shard, struct staged_tree *
     }
     staged_write_end(&write);
     if (orset_status(set) == FOREST_COMPLETE) {
-        store_nodes(shard, tree, part_commit(&object, set).collection);
         tree->count = write.next - tree->first.n;
-        tree->is_complete = append->is_last;
+        tree->state = !append->is_last ? TREE_GROWING : append->is_for_log ? TREE_DURABLE : TREE_COMPLETE;
+        store_nodes(shard, tree, part_commit(&object, set).collection);
     }
     return orset_status(set);
 }
@@ -181,21 +311,35 @@ static struct result admit(struct shard *shard, const struct staged_tree *tree) 
     return (struct result){.outcome = tree->unwritten_appends < UNWRITTEN_APPENDS_MAX ? OUTCOME_DONE : OUTCOME_BUSY};
 }
 
+/* The tree has the chunk. Returns false if it is not yet as durable as it must be. */
+static bool confirm(const struct shard *shard, const struct staged_tree *tree, struct result *ret_result) {
+    const bool is_durable = tree->state == TREE_DURABLE;
+    *ret_result = is_durable && shard->has_failed_store
+                      ? (struct result){.outcome = OUTCOME_REFUSED, .detail = VIEW(STORE_FAILED_DETAIL)}
+                      : (struct result){.outcome = OUTCOME_DONE};
+    return !is_durable || tree->unwritten_appends == 0;
+}
+
 bool staging_append(struct shard *shard, struct view key, const struct append_request *append,
                     struct result *ret_result) {
     struct partition partition = ring_partition_of_key(shard->ring, key);
+    if (append->is_for_log && !staging_load(shard, partition)) {
+        *ret_result = (struct result){.outcome = OUTCOME_BUSY};
+        return true;
+    }
     struct staged_tree *tree = find(shard, append->tree);
     *ret_result = (struct result){.outcome = OUTCOME_UNCHANGED};
     if (tree == NULL && append->rank == 0 && replica_role(shard, partition) == ROLE_HOLDER && !shard->is_rolled_back) {
-        tree = add(shard, partition, key, append);
+        const struct staged_item empty = {append->tree, tree_nodes_new_generation(shard), append->first, .key = key};
+        tree = add(shard, &empty, TREE_GROWING);
     }
-    if (tree == NULL || !is_usable(shard, tree, key) || append->rank > tree->count) {
+    if (tree == NULL || tree->state == TREE_LOST || !is_usable(shard, tree, key) || append->rank > tree->count) {
         return true;
     }
     tree->expires = instant_after_ms(shard_now(shard), append->lease_ms);
-    if (append->rank < tree->count || tree->is_complete) {
-        ret_result->outcome = OUTCOME_DONE;
-        return true;
+    tree->last_epoch = 0;
+    if (append->rank < tree->count || tree->state != TREE_GROWING) {
+        return confirm(shard, tree, ret_result);
     }
     *ret_result = admit(shard, tree);
     enum forest_status status =
@@ -206,7 +350,7 @@ bool staging_append(struct shard *shard, struct view key, const struct append_re
     if (ret_result->outcome != OUTCOME_DONE && ret_result->outcome != OUTCOME_BUSY) {
         discard(shard, tree);
     }
-    return status != FOREST_WAITING;
+    return status != FOREST_WAITING && (ret_result->outcome != OUTCOME_DONE || confirm(shard, tree, ret_result));
 }
 
 /* ---- installing ---- */
@@ -229,19 +373,23 @@ uint64_t staging_named_by(const struct object *incoming) {
 enum storage_status staging_install(struct collection_access *access, uint64_t id, size_t kept_bytes_max,
                                     struct object *object) {
     struct shard *shard = access->shard;
+    (void)staging_load(shard, access->partition); /* a log tries a failed merge again */
     struct staged_tree *tree = find(shard, id);
     struct orset *cleared = part_open(object, &access->env, &shard->scratch);
-    if (cleared == NULL || tree == NULL || !tree->is_complete || !is_usable(shard, tree, access->key)) {
+    if (cleared == NULL || tree == NULL || tree->state == TREE_GROWING || !is_usable(shard, tree, access->key)) {
         return STORAGE_ERROR;
     }
-    if (dot_set_has(cleared->header.state.context, tree->first)) {
-        return STORAGE_FOUND; /* a catch-up was faster */
+    if (tree->state == TREE_LOST || dot_set_has(cleared->header.state.context, tree->first)) {
+        return STORAGE_FOUND; /* there is nothing to install, or a catch-up was faster */
     }
     struct object installed = *object;
     struct orset *staged = open_tree(shard, tree, access->key, &installed);
     bool is_absorbed = staged_absorb(staged, cleared, kept_bytes_max);
     if (!part_is_complete(cleared, &access->env)) {
         return collections_recover(access);
+    }
+    if (orset_status(staged) == FOREST_DAMAGED) {
+        discard(shard, tree); /* or a leader would wait for it for ever */
     }
     if (!is_absorbed || orset_status(staged) != FOREST_COMPLETE) {
         return orset_status(staged) == FOREST_WAITING ? STORAGE_PENDING : STORAGE_ERROR;

@@ -1,19 +1,42 @@
 /* Staged trees: large collections that a transaction is building at this replica, to replace a key in one step
- * (transactions/execution/transfer.h). Their nodes are in the store. Their headers are only in memory, so no read,
- * repair or backup sees them, and a crash leaves nothing but nodes for the sweep (repair/node_sweep.h).
+ * (transactions/execution/transfer.h). Their nodes are in the store, but no key's record has their headers, so no read,
+ * repair or backup sees them.
  *
  *     GROWING --the last append--> COMPLETE --the key's record is stored with it--> installed
- *        |                            |
- *        +----- its lease ends, or the replica loses data of the partition -----> discarded
+ *        |                          |    |                                             ^
+ *        |                          |    +--it is for a log--> DURABLE ----------------+
+ *        |                          |                             +--two epochs have passed since its lease ended--+
+ *        +--------------------------+--its lease ends, or the replica loses data of the partition--> discarded <---+
  *
- * Invariant: a write that installs a staged tree is applied with the complete tree, or not at all. */
+ * A crash leaves nothing of a tree that is not DURABLE but nodes for the sweep (repair/node_sweep.h). A log entry may
+ * name a DURABLE tree, whose header is in a record among the partition's nodes (wire/staged_record.h).
+ *
+ * Invariants:
+ * - A write that installs a staged tree is applied with the complete tree, or not at all, unless every replica has lost
+ *   the tree (coordinator/tree_search.h).
+ * - A DURABLE tree stays for as long as a log has an entry that names it, or can get one. Such an entry, and the locks
+ *   that come before it, hold back their garbage-collection epoch, and the last append was sent under those locks. */
 #ifndef GRAMME_CORE_REPLICA_COLLECTIONS_STAGING_H
 #define GRAMME_CORE_REPLICA_COLLECTIONS_STAGING_H
 
 #include "replica/collections/collections.h"
 #include "wire/transfer_message.h"
 
+/* Names the records of durable trees. The generation of a tree is odd. */
+enum { STAGING_GENERATION = 2 };
+
 void staging_beat(struct shard *shard);
+/* The epoch that must pass before the unused durable trees can be discarded, or 0. */
+uint64_t staging_wanted_epoch(const struct shard *shard);
+
+/* Whether the partition's durable trees are in memory. If not, this begins to read them. */
+bool staging_load(struct shard *shard, struct partition partition);
+/* Whether the tree would outlast a crash. */
+bool staging_has_durably(const struct shard *shard, struct view key, uint64_t id);
+/* Does nothing if there is no such tree. */
+void staging_discard(struct shard *shard, uint64_t id);
+/* No replica has the tree, so the write that names it may clear the key without it. */
+void staging_give_up(struct shard *shard, struct view key, uint64_t id);
 
 /* Returns false if the caller must park on the key. The outcome is DONE, also for a repeated request; BUSY while the
  * disk is behind; UNCHANGED if earlier elements are missing here; or REFUSED. */

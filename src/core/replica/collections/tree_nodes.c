@@ -51,6 +51,8 @@ void tree_nodes_init(struct shard *shard) {
         nodes->orphaned += nodes->has_orphans[i] ? 1 : 0;
     }
     list_init(&nodes->staged);
+    nodes->may_have_staged = ARENA_ARRAY(&shard->permanent, bool, partitions);
+    memcpy(nodes->may_have_staged, nodes->has_orphans, partitions * sizeof(bool));
     tree_snapshots_init(&nodes->snapshots, &shard->blobs,
                         shard->load.budget.reply_bytes / SNAPSHOTS_DIVISOR / shard->options.shard_count);
 }
@@ -82,12 +84,15 @@ uint64_t tree_nodes_generation_of(struct view key) {
 
 /* The first byte of a record's key stays below 0x80, so that the store cannot take it for the name of a page. */
 uint64_t tree_nodes_new_generation(struct shard *shard) {
-    struct tree_nodes *nodes = shard->tree_nodes;
     uint64_t generation = (rng_next(&shard->rng) & ~UINT64_C(0x80)) | 1;
-    if (nodes->notes_births) {
-        buffer_append(&nodes->born, &generation, sizeof(generation));
-    }
+    tree_nodes_note_birth(shard, generation);
     return generation;
+}
+
+void tree_nodes_note_birth(struct shard *shard, uint64_t generation) {
+    if (shard->tree_nodes->notes_births) {
+        buffer_append(&shard->tree_nodes->born, &generation, sizeof(generation));
+    }
 }
 
 void tree_nodes_note_orphans(struct shard *shard, struct partition partition) {

@@ -22,13 +22,14 @@ struct tree_nodes {
     struct map owners; /* struct pin_owner by generation */
     struct pool pin_pool;
     struct pool owner_pool;
-    bool *has_orphans;  /* by partition: a header with nodes may have been deleted (repair/node_sweep.h) */
-    uint32_t orphaned;  /* partitions */
-    bool notes_births;  /* the node sweep is running, and must spare the generations that begin meanwhile */
-    struct buffer born; /* uint64_t */
-    struct list staged; /* trees that no record names yet (staging.h) */
+    bool *has_orphans;     /* by partition: a header with nodes may have been deleted (repair/node_sweep.h) */
+    uint32_t orphaned;     /* partitions */
+    bool notes_births;     /* the node sweep is running, and must spare the generations that begin meanwhile */
+    struct buffer born;    /* uint64_t */
+    struct list staged;    /* trees that no record names yet (staging.h) */
+    bool *may_have_staged; /* by partition: an earlier process may have left durable trees, which are not loaded */
     struct tree_snapshots snapshots;
-    uint64_t reads, waits, writes;
+    uint64_t reads, waits, writes, installs;
 };
 
 /* Whose nodes. */
@@ -43,6 +44,8 @@ void tree_nodes_release(struct shard *shard);
 void tree_nodes_beat(struct shard *shard);
 
 uint64_t tree_nodes_new_generation(struct shard *shard);
+/* Makes a sweep that has already begun spare the generation. */
+void tree_nodes_note_birth(struct shard *shard, uint64_t generation);
 /* After FOREST_WAITING, whatever is parked on the owner's key runs again once all its nodes have arrived. */
 enum forest_status tree_nodes_load(struct shard *shard, struct node_owner owner, struct tree_node_id id,
                                    struct view *ret_node);

@@ -281,7 +281,7 @@ static void commit_all(struct shard *shard, struct atomic_batch *batch, struct c
         blob_give(&shard->blobs, &request->reply.object);
         request->write.arrivals = changes[i].delta.arrivals;
         request->operation.flags |=
-            request_needs_leader(request) ? OPERATION_SLOPPY : 0; /* no log can hold a staged tree */
+            request_needs_leader(request) ? OPERATION_SLOPPY : 0; /* another of its locks may have no leader */
         keys[i] = changes[i].part.key;
         may_tear = may_tear || changes[i].delta.staged_tree != 0;
         commit_draft(shard, request, &changes[i].copy, &changes[i].draft, NULL, &(struct write_log){0});

@@ -1,5 +1,5 @@
 /* Commits changes to the keys of one partition outside its log, at the coordinator that has locked them (locks.h). A
- * transfer needs that, because its delta names a staged tree that no log entry has.
+ * sloppy transfer needs that, because its delta names a staged tree that no redo record has.
  *
  * OPERATION_SETTLE brings the delta of each key (wire/key_delta.h), which is merged with this node's copy.
  *

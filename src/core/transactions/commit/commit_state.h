@@ -34,7 +34,7 @@ enum round_stage {
 struct transaction_commit {
     enum commit_stage stage;
     struct redo *redo;                     /* or NULL */
-    struct transaction_key *batch;         /* the destination of a transfer, or NULL */
+    struct transaction_key *batch;         /* the destination of a sloppy transfer, or NULL */
     bool is_decided;                       /* the record has been sent to a keeper */
     bool has_transferred;                  /* its transfer has finished under the present locks */
     uint64_t label;                        /* the garbage-collection epoch before the first key was locked */

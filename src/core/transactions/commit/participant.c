@@ -7,6 +7,7 @@
 #include "coordinator/lifecycle.h"
 #include "coordinator/locks.h"
 #include "coordinator/repeats.h"
+#include "replica/collections/staging.h"
 #include "transactions/commit/prepared.h"
 #include "version/object_codec.h"
 
@@ -93,10 +94,11 @@ static struct request *find_lock(const struct shard *shard, struct partition par
     return is_held ? request : NULL;
 }
 
-static bool is_valid_change(struct shard *shard, struct view change) {
+static bool is_valid_change(struct shard *shard, struct view key, struct view change) {
     struct object delta;
     return object_decode(commit_change_decode(change).delta, &shard->scratch, &delta) && !object_is_absent(&delta) &&
-           object_is_whole(&delta);
+           object_is_whole(&delta) &&
+           (staging_named_by(&delta) == 0 || staging_has_durably(shard, key, staging_named_by(&delta)));
 }
 
 /* Returns false if a lock has ended, or is named twice. */
@@ -107,7 +109,7 @@ static bool check_locks(struct shard *shard, struct checked_part *part, size_t *
     for (struct commit_lock lock; commit_lock_read(&reader, &lock);) {
         struct request *request = find_lock(shard, part->leader->partition, &lock);
         if (request == NULL || request->lock.visit == visit || locks_is_broken(shard, request) ||
-            (lock.change.size > 0 && !is_valid_change(shard, lock.change))) {
+            (lock.change.size > 0 && !is_valid_change(shard, request->operation.key, lock.change))) {
             return false;
         }
         request->lock.visit = visit;

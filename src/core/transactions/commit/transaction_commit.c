@@ -7,6 +7,7 @@
 #include "links/progress.h"
 #include "members/flush.h"
 #include "regions/shipping.h"
+#include "replica/collections/staging.h"
 #include "replica/label.h"
 #include "shared/renewals.h"
 #include "shared/shard_state.h"
@@ -201,9 +202,8 @@ void transaction_commit_plan(struct shard *shard, struct transaction *transactio
     commit->obstacle = WRITE_OBSTACLE_NONE;
     commit->is_too_large = false;
     commit->renewal_deadline = (struct wall_time){0};
-    commit->batch =
-        commit->has_transferred && transaction->destination->commit.staged_tree != 0 ? transaction->destination : NULL;
-    commit->is_sloppy |= commit->batch != NULL;
+    const bool installs_tree = commit->has_transferred && transaction->destination->commit.staged_tree != 0;
+    commit->batch = installs_tree && !transaction_is_logged(transaction) ? transaction->destination : NULL;
     if (transaction_is_logged(transaction) || count_changed(transaction) == (commit->batch != NULL ? 1 : 0)) {
         return;
     }
@@ -219,7 +219,8 @@ void transaction_commit_plan(struct shard *shard, struct transaction *transactio
 static void note_obstacle(struct shard *shard, const struct transaction_key *key, const struct object *before,
                           const struct object *after) {
     enum write_obstacle obstacle = key->commit.obstacle;
-    if (obstacle == WRITE_OBSTACLE_QUORUM || (obstacle != WRITE_OBSTACLE_NONE && commit_grows(shard, before, after))) {
+    if (obstacle == WRITE_OBSTACLE_QUORUM ||
+        (obstacle != WRITE_OBSTACLE_NONE && (key->commit.staged_tree != 0 || commit_grows(shard, before, after)))) {
         key->transaction->commit.obstacle = obstacle;
     }
 }
@@ -268,7 +269,9 @@ bool transaction_commit_prepare_key(struct shard *shard, struct transaction_key 
         note_renewal(transaction, before, &after->object);
     }
     if (transaction_is_logged(transaction)) {
-        one_round_prepare_key(shard, key, after, delta.object);
+        one_round_prepare_key(shard, key, after,
+                              delta.staged_tree != 0 ? staging_name_in_delta(&delta.object, delta.staged_tree, arena)
+                                                     : delta.object);
         return true;
     }
     if (transaction->commit.redo != NULL && delta.staged_tree == 0) {

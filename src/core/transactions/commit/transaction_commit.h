@@ -1,6 +1,6 @@
 /* Commits a transaction that has run, and unlocks its keys. The run ends with one versioned delta for each changed key.
- * Most transactions commit through the logs (one_round.h). A sloppy one, one with locks in several regions, and a
- * transfer pass through these stages instead, and skip those that they do not need:
+ * Most transactions commit through the logs (one_round.h). A sloppy one, and one with locks in several regions,
+ * pass through these stages instead, and skip those that they do not need:
  *
  *     PREPARING --> STORING --> BATCH --> MERGING
  *

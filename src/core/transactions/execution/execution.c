@@ -358,11 +358,7 @@ bool execution_is_rehearsal(const struct execution *execution) {
 }
 
 void execution_allow_transfer(struct execution *execution) {
-    const bool is_here = execution->run.job.operation->transaction.in_steps;
-    const struct keyspace *keyspace =
-        keyspace_of_key(execution->shard->options.keyspaces, execution->run.job.operation->key);
-    /* A log entry cannot hold a staged tree. */
-    execution->run.steps = keyspace_is_linearizable(keyspace) ? STEPS_NEVER : is_here ? STEPS_HERE : STEPS_ELSEWHERE;
+    execution->run.steps = execution->run.job.operation->transaction.in_steps ? STEPS_HERE : STEPS_ELSEWHERE;
 }
 
 struct arena *execution_arena(struct execution *execution) {

@@ -174,10 +174,6 @@ static enum recipe_end recipes_follow(struct execution *execution, const struct 
 #define TOO_FEW_TO_TRANSFER                                                                                            \
     "NOREPLICAS too few of the destination's own replicas are reachable to write a large collection; nothing was done"
 
-#define TOO_LARGE_TO_AGREE_ON                                                                                          \
-    "ERR collection is too large for this command on linearizable keys, which must commit it in one step of at most "  \
-    "131072 elements; nothing was written. Read it in parts, as with SSCAN or LRANGE, and write each part"
-
 static struct result replied(struct view reply) {
     return (struct result){.outcome = OUTCOME_DONE, .object = reply};
 }
@@ -267,15 +263,9 @@ static bool may_be_temporary(const struct execution *execution, const struct rec
     return recipe->kind == RECIPE_COMMAND && job->pacer != NULL && job->message->kind != SCRIPT_COMMAND;
 }
 
-static const char *too_large_error(const struct shard *shard, struct view key) {
-    return keyspace_is_linearizable(keyspace_of_key(shard->options.keyspaces, key)) ? TOO_LARGE_TO_AGREE_ON
-                                                                                    : LIMIT_ERROR_ONE_STEP;
-}
-
-static struct result refuse_as_too_large(struct execution *execution, struct view key, bool is_alone) {
-    (void)(is_alone
-               ? execution_refuse(execution, REASON_NONE, VIEW(TOO_FEW_TO_TRANSFER))
-               : execution_refuse(execution, REASON_LIMIT, view_of_string(too_large_error(execution->shard, key))));
+static struct result refuse_as_too_large(struct execution *execution, bool is_alone) {
+    (void)(is_alone ? execution_refuse(execution, REASON_NONE, VIEW(TOO_FEW_TO_TRANSFER))
+                    : execution_refuse(execution, REASON_LIMIT, VIEW(LIMIT_ERROR_ONE_STEP)));
     return execution_abandoned();
 }
 
@@ -316,8 +306,7 @@ struct result execution_run_recipe(struct execution *execution, const struct ope
         end = recipes_follow(execution, operation, &recipe, sources, &env, budget, &result);
     }
     if (end != RECIPE_TOO_LARGE) {
-        result.temporary.too_large =
-            result.temporary.count > budget.written_max ? too_large_error(shard, key->key) : NULL;
+        result.temporary.is_too_large = result.temporary.count > budget.written_max;
         return end == RECIPE_WRITES
                    ? write_result_of_recipe(execution, key, &result)
                    : (struct result){.outcome = OUTCOME_DONE, .reason = result.reason, .object = result.reply};
@@ -325,5 +314,5 @@ struct result execution_run_recipe(struct execution *execution, const struct ope
     if (may_transfer) {
         return leave_to_transfer(execution, operation, &recipe);
     }
-    return refuse_as_too_large(execution, operation->key, is_alone);
+    return refuse_as_too_large(execution, is_alone);
 }

@@ -6,6 +6,7 @@
 #include "types/collection.h"
 #include "types/recipe.h"
 #include "wire/transfer_message.h"
+#include "wire/limit_errors.h"
 
 enum { INDEX_BYTES_PER_ELEMENT = 64 };
 
@@ -66,8 +67,8 @@ void temporary_drop(struct execution *execution, struct execution_key *key) {
 
 static void write_to_copy(struct execution *execution, struct execution_key *key) {
     const struct stored_result *result = &key->temporary->result;
-    if (result->too_large != NULL) {
-        (void)execution_refuse(execution, REASON_LIMIT, view_of_string(result->too_large));
+    if (result->is_too_large) {
+        (void)execution_refuse(execution, REASON_LIMIT, VIEW(LIMIT_ERROR_ONE_STEP));
         return;
     }
     struct buffer value = {0};

@@ -20,7 +20,7 @@ struct stored_result {
     enum value_type kind;
     struct view elements;
     uint64_t count;
-    const char *too_large; /* the refusal if it has to be written; NULL if it can be */
+    bool is_too_large; /* to be written */
 };
 
 bool temporary_suits(const struct execution *execution, const struct stored_result *result);

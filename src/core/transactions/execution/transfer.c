@@ -124,7 +124,10 @@ static bool is_staging(struct staging_replicas *replicas, struct member_index me
     return replica != NULL && replica->state != REPLICA_DROPPED;
 }
 
-static bool make_write_quorum(const struct shard *shard, struct view key, struct staging_replicas *replicas) {
+/* Every later leader's majority must include a replica with the tree. */
+static bool make_write_quorum(const struct shard *shard, struct view key, struct staging_replicas *replicas,
+                              bool is_for_log) {
+    const uint32_t write_quorum = keyspace_of_key(shard->options.keyspaces, key)->write_quorum;
     bool suffice = true;
     for (uint32_t placement = 0; placement < PLACEMENTS; placement++) {
         uint32_t staging = 0;
@@ -133,21 +136,21 @@ static bool make_write_quorum(const struct shard *shard, struct view key, struct
             staging += is_staging(replicas, placed.members[i]) ? 1 : 0;
         }
         suffice = suffice && (staging == placed.current ||
-                              staging >= keyspace_of_key(shard->options.keyspaces, key)->write_quorum);
+                              (staging >= write_quorum && (!is_for_log || 2 * staging > placed.current)));
     }
     return suffice;
 }
 
 bool transfer_is_possible(const struct shard *shard, struct view key) {
     struct staging_replicas replicas = reachable_replicas(shard, key);
-    return make_write_quorum(shard, key, &replicas);
+    return make_write_quorum(shard, key, &replicas, false);
 }
 
 static bool has_enough_replicas(const struct shard *shard, struct transfer *transfer) {
     const struct lock *lock = &transfer->locks[transfer->destination];
     struct member_index holder;
     return ring_find_member(shard->ring, lock->holder, &holder) && is_staging(&transfer->replicas, holder) &&
-           make_write_quorum(shard, lock->key, &transfer->replicas);
+           make_write_quorum(shard, lock->key, &transfer->replicas, transfer->append.is_for_log);
 }
 
 static bool awaits_replicas(const struct transfer *transfer) {
@@ -234,7 +237,8 @@ static struct append_request first_append(struct shard *shard, const struct tran
 }
 
 struct transfer *transfer_new(struct shard *shard, uint64_t id, const struct operation *write,
-                              const struct transfer_lock *locks, uint32_t lock_count, struct wall_time now) {
+                              const struct transfer_lock *locks, uint32_t lock_count, struct wall_time now,
+                              bool is_logged) {
     struct arena arena = {0};
     struct transfer *transfer = ARENA_ARRAY(&arena, struct transfer, 1);
     const struct recipe recipe = recipe_decode(arena_copy(&arena, write->value), &arena);
@@ -258,6 +262,7 @@ struct transfer *transfer_new(struct shard *shard, uint64_t id, const struct ope
     transfer->destination_exists = object_has_live(&locks[transfer->destination].object, now);
     transfer->continued = next_staged_dot(shard, &locks[transfer->destination]);
     transfer->append = first_append(shard, transfer, &locks[transfer->destination]);
+    transfer->append.is_for_log = is_logged;
     return transfer;
 }
 
@@ -270,9 +275,10 @@ void transfer_free(struct transfer *transfer) {
 }
 
 bool transfer_resume(struct shard *shard, struct transfer *transfer, const struct transfer_lock *locks,
-                     struct wall_time now) {
+                     struct wall_time now, bool is_logged) {
     const struct transfer_lock *destination = &locks[transfer->destination];
-    bool is_same = floor_of_key(&shard->floor, destination->key).value < transfer->append.time.value &&
+    bool is_same = is_logged == transfer->append.is_for_log &&
+                   floor_of_key(&shard->floor, destination->key).value < transfer->append.time.value &&
                    holder_run_tag(destination) == actor_run_tag(transfer->append.first.actor) &&
                    (transfer->continued.n == 0 || dot_equal(transfer->continued, next_staged_dot(shard, destination)));
     for (size_t i = 0; i < transfer->sources.recipe.source_count; i++) {

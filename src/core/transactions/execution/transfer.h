@@ -13,7 +13,8 @@
  * - No key changes before the commit, so a transfer that does not finish has written nothing.
  * - All slices of a source come from the version that is locked at the commit. A RENAME therefore deletes exactly the
  *   elements that it has copied.
- * - FINISHED with a staged tree means that W replicas have all of it, and that the destination's lock holder is one. */
+ * - FINISHED with a staged tree means that W replicas have all of it, and that the destination's lock holder is one.
+ *   For a commit through the logs, they are also a majority, and have it durably. */
 #ifndef GRAMME_CORE_TRANSACTIONS_EXECUTION_TRANSFER_H
 #define GRAMME_CORE_TRANSACTIONS_EXECUTION_TRANSFER_H
 
@@ -34,14 +35,16 @@ enum transfer_state { TRANSFER_RUNNING, TRANSFER_FINISHED, TRANSFER_LOST_LOCKS, 
 bool transfer_is_possible(const struct shard *shard, struct view key);
 
 /* `write` has the destination and the recipe, and all their keys are among the locks. Answers go to `of_transfers`,
- * with tokens from which transfer_id_of() gives back `id`. */
+ * with tokens from which transfer_id_of() gives back `id`. `is_logged`: the locks allow a commit through the logs. */
 struct transfer *transfer_new(struct shard *shard, uint64_t id, const struct operation *write,
-                              const struct transfer_lock *locks, uint32_t lock_count, struct wall_time now);
+                              const struct transfer_lock *locks, uint32_t lock_count, struct wall_time now,
+                              bool is_logged);
 void transfer_free(struct transfer *transfer);
 /* The same keys have been locked again. Returns false if the work so far is of no use, because a source has changed, a
- * flush has happened, another process has locked the destination, or too few replicas have the staged tree. */
+ * flush has happened, another process has locked the destination, the commit will be of the other kind, or too few
+ * replicas have the staged tree. */
 bool transfer_resume(struct shard *shard, struct transfer *transfer, const struct transfer_lock *locks,
-                     struct wall_time now);
+                     struct wall_time now, bool is_logged);
 
 /* Each of these two returns true if the round has all its answers. Call transfer_end_round() then. */
 bool transfer_begin_round(struct shard *shard, struct transfer *transfer);
