@@ -19,7 +19,7 @@
 #ifndef LOCKS
 #define LOCKS 3
 #endif
-/* The keys that the transaction first sends in an atomic batch, a SETTLE. Other deltas arrive only in a MERGE. */
+/* The keys that the transaction first sends in a SETTLE. Other deltas arrive only in a MERGE. */
 #if defined(TRANSFER)
 #define BATCH BIT(DESTINATION)
 #else

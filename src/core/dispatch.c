@@ -11,7 +11,7 @@
 #include "queries/publish.h"
 #include "queries/remote_copies.h"
 #include "shared/shard_state.h"
-#include "transactions/commit/atomic_batch.h"
+#include "transactions/commit/settle.h"
 #include "transactions/commit/leader_answers.h"
 #include "transactions/commit/participant.h"
 #include "transactions/commit/redo.h"
@@ -36,7 +36,7 @@ static operation_server *const servers[OPERATION_KIND_COUNT] = {
     [OPERATION_INSPECT] = coordinator_begin_inspection,
     [OPERATION_READ_NODES] = node_reads_answer,
     [OPERATION_TRANSFER_STEP] = node_reads_answer,
-    [OPERATION_SETTLE] = atomic_batch_begin,
+    [OPERATION_SETTLE] = settle_begin,
     [OPERATION_REDO] = redo_serve,
     [OPERATION_COMMIT_STEP] = participant_take_step,
     [OPERATION_ASK_LEADER] = leader_answers_take,

@@ -4,7 +4,6 @@
 #include "consensus/open_logs.h"
 #include "consensus/merging.h"
 #include "consensus/vote_copies.h"
-#include "coordinator/bundle.h"
 #include "coordinator/coordinator.h"
 #include "coordinator/attempts.h"
 #include "members/cluster_version.h"
@@ -86,7 +85,7 @@
 #include "shared/shard_state.h"
 #include "tracking/tracking.h"
 #include "tracking/watchers.h"
-#include "transactions/commit/atomic_batch.h"
+#include "transactions/commit/settle.h"
 #include "transactions/commit/commit_pause.h"
 #include "transactions/execution/runners.h"
 #include "transactions/execution/single_key.h"
@@ -240,8 +239,7 @@ static void allocate_data_modules(struct shard *shard) {
     ALLOCATE(held_replies);
     ALLOCATE(woken_clients);
     ALLOCATE(runners);
-    ALLOCATE(atomic_batches);
-    ALLOCATE(bundle);
+    ALLOCATE(settlements);
     ALLOCATE(transactions);
     ALLOCATE(transaction_queue);
     ALLOCATE(redos);
@@ -308,7 +306,6 @@ static void requests_init(struct shard *shard) {
     remote_copies_init(shard);
     waits_init(shard);
     held_replies_init(shard->held_replies);
-    atomic_batches_init(shard);
     transactions_init(shard);
     transaction_queue_init(shard);
     redos_init(shard);
@@ -432,8 +429,6 @@ void shard_free(struct shard *shard) {
     waits_release(shard);
     held_replies_release(shard->held_replies);
     transaction_queue_release(shard);
-    atomic_batches_release(shard);
-    bundle_release(shard);
     logs_release(shard);
     redos_release(shard);
     redo_log_release(shard);

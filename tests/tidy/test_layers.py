@@ -80,7 +80,7 @@ ROOMS = ["shared", "links", "replica", "members", "admin", "repair", "queues", "
          "consensus", "routing", "queries", "transactions", "eviction", "expiry", "tracking",
          "upgrade"]
 # The coordinator's other headers expose its requests. Only the folders that extend the write path may include them.
-COORDINATOR_PUBLIC = {f"coordinator/{name}.h" for name in ("coordinator", "bundle", "node_reads",
+COORDINATOR_PUBLIC = {f"coordinator/{name}.h" for name in ("coordinator", "node_reads",
                                                            "region_choice", "write_scope", "large_reads",
                                                            "attempts", "moving_queues")}
 COORDINATOR_FRIENDS = {"coordinator", "routing", "transactions", "eviction", "expiry"}

@@ -1,5 +1,5 @@
 /* A coordinator locks keys for the transaction of another node, writes them, and ends the locks
- * (coordinator/locks.h, transactions/commit/atomic_batch.h). */
+ * (coordinator/locks.h, transactions/commit/settle.h). */
 #include "core_harness.h"
 #include "coordinator/key_lock.h"
 
@@ -62,7 +62,20 @@ static void settle_writes_with_the_stamp_that_hold_was_told(void **state) {
     rig_free(rig);
 }
 
-static void settle_writes_several_keys_as_one(void **state) {
+static struct rig *with_key_on_disk(void) {
+    struct rig *rig = rig_new_sloppy((struct rig_options){0});
+    peer_holds(rig, 'B', "k", 1);
+    pass_ms(rig, 3);
+    says(rig, "B: read k", "C: read k");
+    answer(rig, 'B', "absent");
+    rig_forget(rig);
+    disk_slow(rig, "k");
+    peer_settles(rig, 'B', "set k v");
+    says(rig, "disk: read k");
+    return rig;
+}
+
+static void settle_writes_at_most_one_key(void **state) {
     (void)state;
     struct rig *rig = with_two_keys((struct rig_options){0});
     peer_holds(rig, 'B', "k", 1);
@@ -70,57 +83,29 @@ static void settle_writes_several_keys_as_one(void **state) {
     peer_holds(rig, 'B', "j", 1);
     answer(rig, 'B', "absent");
     rig_forget(rig);
-    pass_ms(rig, 50);
     peer_settles(rig, 'B', "set k v", "set j w");
-    assert_int_equal(rig->last_time.value, rig->holds[1].stamp.time.value); /* not the present */
-    says(rig, "disk: write k a1=v", "disk: write j aa1=w", "B: group of put k a1=v and put j aa1=w",
-         "C: group of put k a1=v and put j aa1=w");
-    disk_done(rig);
-    answer(rig, 'C', "stored");
-    says_nothing(rig);
-    answer(rig, 'B', "stored");
-    says_nothing(rig);
-    answer(rig, 'B', "stored");
-    says(rig, "B: result done");
+    says(rig, "B: result unchanged");
+    assert_int_equal(rig->shard->load.locks, 0);
     rig_free(rig);
 }
 
-static void settle_waits_until_all_keys_are_at_hand(void **state) {
+static void settle_waits_until_its_key_is_loaded(void **state) {
     (void)state;
-    struct rig *rig = with_two_keys((struct rig_options){0});
-    peer_holds(rig, 'B', "k", 1);
-    answer(rig, 'B', "absent");
-    peer_holds(rig, 'B', "j", 1);
-    answer(rig, 'B', "absent");
-    rig_forget(rig);
-    disk_slow(rig, "j");
-    peer_settles(rig, 'B', "set k v", "set j w");
-    says(rig, "disk: read j");
-    disk_found(rig, "j");
-    says(rig, "disk: write k a1=v", "disk: write j aa1=w", "B: group of put k a1=v and put j aa1=w",
-         "C: group of put k a1=v and put j aa1=w");
+    struct rig *rig = with_key_on_disk();
+    disk_found(rig, "k");
+    says(rig, "disk: write k a1=v", "B: put k a1=v", "C: put k a1=v");
     rig_free(rig);
 }
 
-/* C was asked when the keys were read, and never answered. */
+/* C was asked when the key was read, and never answered. */
 static void settle_that_waits_goes_on_without_an_owner_that_is_lost(void **state) {
     (void)state;
-    struct rig *rig = with_two_keys((struct rig_options){0});
-    peer_holds(rig, 'B', "k", 1);
-    peer_holds(rig, 'B', "j", 1);
-    pass_ms(rig, 3);
-    says(rig, "B: read k", "B: read j", "C: read k", "C: read j");
-    answer(rig, 'B', "absent");
-    answer(rig, 'B', "absent");
-    disk_slow(rig, "j");
-    peer_settles(rig, 'B', "set k v", "set j w");
-    rig_forget(rig);
+    struct rig *rig = with_key_on_disk();
     peer_dies(rig, 'C');
     says_nothing(rig);
-    disk_found(rig, "j");
-    says(rig, "disk: write k a1=v", "disk: write j aa1=w", "B: group of put k a1=v and put j aa1=w");
+    disk_found(rig, "k");
+    says(rig, "disk: write k a1=v", "B: put k a1=v");
     disk_done(rig);
-    answer(rig, 'B', "stored");
     answer(rig, 'B', "stored");
     says(rig, "B: result done");
     rig_free(rig);
@@ -128,19 +113,12 @@ static void settle_that_waits_goes_on_without_an_owner_that_is_lost(void **state
 
 static void settle_that_waits_too_long_writes_nothing(void **state) {
     (void)state;
-    struct rig *rig = with_two_keys((struct rig_options){0});
-    peer_holds(rig, 'B', "k", 1);
-    answer(rig, 'B', "absent");
-    peer_holds(rig, 'B', "j", 1);
-    answer(rig, 'B', "absent");
-    disk_slow(rig, "j");
-    peer_settles(rig, 'B', "set k v", "set j w");
-    rig_forget(rig);
+    struct rig *rig = with_key_on_disk();
     pass_ms(rig, 999);
     says_nothing(rig);
     pass_ms(rig, 1);
     says(rig, "B: result noreplicas");
-    disk_found(rig, "j");
+    disk_found(rig, "k");
     says_nothing(rig);
     rig_free(rig);
 }
@@ -226,47 +204,17 @@ static void nothing_is_written_after_a_flush(void **state) {
     rig_free(rig);
 }
 
-/* B holds k, a flush is held, and B holds j too: their stamps lie on both sides of the floor. */
-static void a_flush_does_not_part_what_is_written_together(void **state) {
-    (void)state;
-    struct rig *rig = with_two_keys((struct rig_options){0});
-    peer_holds(rig, 'B', "k", 1);
-    answer(rig, 'B', "absent");
-    peer_questions(rig, 'C', QUESTION_FLUSH_ASK, 0);
-    peer_questions(rig, 'C', QUESTION_FLUSH_HOLD, 0);
-    peer_holds(rig, 'B', "j", 1);
-    answer(rig, 'B', "absent");
-    rig_forget(rig);
-    peer_settles(rig, 'B', "set k v", "set j w");
-    says(rig, "B: result unchanged");
-
-    peer_holds(rig, 'B', "k", 1); /* anew: both are later than the floor */
-    answer(rig, 'B', "absent");
-    peer_holds(rig, 'B', "j", 1);
-    answer(rig, 'B', "absent");
-    rig_forget(rig);
-    peer_settles(rig, 'B', "set k v", "set j w");
-    says(rig, "disk: write k aaa1=v", "disk: write j aaaa1=w", "B: group of put k aaa1=v and put j aaaa1=w",
-         "C: group of put k aaa1=v and put j aaaa1=w");
-    rig_free(rig);
-}
-
-/* Both were held before the flush: the transaction was, too. */
+/* The key was locked before the flush, so the transaction is earlier too. */
 static void what_lies_below_a_floor_as_a_whole_is_written(void **state) {
     (void)state;
-    struct rig *rig = with_two_keys((struct rig_options){0});
-    peer_holds(rig, 'B', "k", 1);
-    answer(rig, 'B', "absent");
-    peer_holds(rig, 'B', "j", 1);
-    answer(rig, 'B', "absent");
+    struct rig *rig = with_hold((struct rig_options){0});
     pass_ms(rig, 1);
     peer_questions(rig, 'C', QUESTION_FLUSH_ASK, 0);
     rig_forget(rig);
-    peer_settles(rig, 'B', "set k v", "set j w");
-    says_nothing(rig); /* where the floor will lie is not known yet */
+    peer_settles(rig, 'B', "set k v");
+    says_nothing(rig); /* the flush has no timestamp yet */
     peer_questions(rig, 'C', QUESTION_FLUSH_HOLD, 0);
-    says(rig, "disk: write k a1=v", "disk: write j aa1=w", "B: group of put k a1=v and put j aa1=w",
-         "C: group of put k a1=v and put j aa1=w", "C: reply to flush hold +0");
+    says(rig, "disk: write k a1=v", "B: put k a1=v", "C: put k a1=v", "C: reply to flush hold +0");
     rig_free(rig);
 }
 
@@ -321,15 +269,14 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_held_key_keeps_writes_waiting_and_reads_for_a_moment),
         cmocka_unit_test(settle_writes_with_the_stamp_that_hold_was_told),
-        cmocka_unit_test(settle_writes_several_keys_as_one),
-        cmocka_unit_test(settle_waits_until_all_keys_are_at_hand),
+        cmocka_unit_test(settle_writes_at_most_one_key),
+        cmocka_unit_test(settle_waits_until_its_key_is_loaded),
         cmocka_unit_test(settle_that_waits_goes_on_without_an_owner_that_is_lost),
         cmocka_unit_test(settle_that_waits_too_long_writes_nothing),
         cmocka_unit_test(a_hold_ends_with_its_askers_link),
         cmocka_unit_test(a_key_is_not_held_for_who_is_gone),
         cmocka_unit_test(a_lock_ends_300_ms_after_its_deadline),
         cmocka_unit_test(nothing_is_written_after_a_flush),
-        cmocka_unit_test(a_flush_does_not_part_what_is_written_together),
         cmocka_unit_test(what_lies_below_a_floor_as_a_whole_is_written),
         cmocka_unit_test(a_lock_survives_the_return_of_the_first_replica),
         cmocka_unit_test(only_who_is_older_waits_or_who_holds_nothing_else),

@@ -6,7 +6,6 @@
 #include "shared/shard_state.h"
 #include "transactions/transactions.h"
 #include "wire/limit_errors.h"
-#include "transactions/commit/atomic_batch.h"
 
 #include <string.h>
 

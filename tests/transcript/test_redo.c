@@ -456,21 +456,6 @@ static void a_delta_is_not_written_under_another_lock(void **state) {
     rig_free(rig);
 }
 
-static void a_merge_leaves_the_lock_of_a_batch_that_waits_for_the_disk(void **state) {
-    (void)state;
-    struct rig *rig = rig_new_sloppy((struct rig_options){.read_quorum = 1});
-    rig_key_beside(rig, "j", "k");
-    peer_holds(rig, 'B', "k", 1);
-    peer_holds(rig, 'B', "j", 1);
-    disk_slow(rig, "k");
-    peer_settles(rig, 'B', "set k x", "set j y");
-    c_merges(rig, "j", "c1=y", rig->holds[1].stamp.time);
-    rig_forget(rig);
-    disk_found(rig, "k");
-    assert_true(was_said(rig, "disk: write k a1=x"));
-    rig_free(rig);
-}
-
 /* ---- RENAME of a large collection ---- */
 
 enum { FIELDS = 60 };
@@ -622,7 +607,6 @@ int main(void) {
         cmocka_unit_test(a_replay_ends_the_lock_only_when_w_nodes_have_the_delta),
         cmocka_unit_test(a_lock_ends_at_once_when_another_coordinator_has_written_its_delta),
         cmocka_unit_test(a_delta_is_not_written_under_another_lock),
-        cmocka_unit_test(a_merge_leaves_the_lock_of_a_batch_that_waits_for_the_disk),
         cmocka_unit_test(a_replay_keeps_the_source_if_the_destination_was_never_written),
         cmocka_unit_test(a_replay_deletes_the_source_if_the_destination_was_written),
         cmocka_unit_test(no_part_of_the_destination_is_copied_before_it_is_durable),

@@ -10,7 +10,7 @@
 #include "routing/router.h"
 #include "replica/replica.h"
 #include "shared/shard_state.h"
-#include "transactions/commit/atomic_batch.h"
+#include "transactions/commit/settle.h"
 #include "transactions/commit/redo.h"
 #include "transactions/transactions.h"
 #include "wire/commit_message.h"
@@ -417,7 +417,7 @@ static void run(uint64_t seed, struct rig_options options) {
     finish_commits(&soak);
     assert_int_equal(rig->shard->coordinator->requests.size, 0);
     assert_int_equal(rig->shard->coordinator->key_locks.size, 0);
-    assert_int_equal(rig->shard->atomic_batches->map.size, 0);
+    assert_int_equal(rig->shard->settlements->running, 0);
     assert_int_equal(rig->shard->transactions->keys.size, 0);
     assert_int_equal(rig->shard->router->relays.size, 0);
     assert_int_equal(rig->shard->parking->parked.size, 0);

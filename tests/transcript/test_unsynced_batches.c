@@ -17,20 +17,18 @@ static struct rig *with_two_keys(struct rig_options options) {
     return rig;
 }
 
-static void lock_both(struct rig *rig) {
+static void lock_k(struct rig *rig) {
     peer_holds(rig, 'B', "k", 1);
-    answer(rig, 'B', "absent");
-    peer_holds(rig, 'B', "j", 1);
     answer(rig, 'B', "absent");
     rig_forget(rig);
 }
 
-/* A has written k and j and sent them to B and C. No disk has them yet. */
+/* A has written k as a transfer would, and has sent it to B and C. No disk has it yet. */
 static struct rig *as_coordinator(uint32_t members) {
     struct rig *rig = with_two_keys((struct rig_options){.members = members});
-    lock_both(rig);
-    peer_settles(rig, 'B', "set k v", "set j w");
-    says(rig, "disk: write k a1=v", "disk: write j aa1=w", "B: group of...", "C: group of...");
+    lock_k(rig);
+    peer_settles(rig, 'B', "set k v");
+    says(rig, "disk: write k a1=v", "B: put k a1=v", "C: put k a1=v");
     return rig;
 }
 
@@ -68,7 +66,7 @@ static void a_key_never_leaves_if_the_fsync_fails(void **state) {
     peer_reads_whole(rig, 'C', "k");
     disk_fails(rig);
     says_nothing(rig);
-    peer_reads_whole(rig, 'C', "j");
+    peer_reads_whole(rig, 'C', "k");
     says(rig, "C: failed...");
     rig_free(rig);
 }
@@ -109,14 +107,13 @@ static void a_lock_waits(void **state) {
     rig_free(rig);
 }
 
-static void a_batch_waits_for_one_that_arrived_under_its_lock(void **state) {
+static void a_commit_waits_for_a_batch_that_arrived_under_its_lock(void **state) {
     (void)state;
     struct rig *rig = with_two_keys((struct rig_options){0});
-    rig_key_beside(rig, "i", "k");
-    lock_both(rig);
-    peer_groups(rig, 'C', "k", "c1=x", "i", "c1=y");
-    peer_settles(rig, 'B', "set k v", "set j w");
-    is_said_only_after_the_fsync(rig, "B: group of");
+    lock_k(rig);
+    peer_groups(rig, 'C', "k", "c1=x", "j", "c1=y");
+    peer_settles(rig, 'B', "set k v");
+    is_said_only_after_the_fsync(rig, "B: put k");
     rig_free(rig);
 }
 
@@ -206,10 +203,8 @@ static void a_message_does_not_wait_for_later_batches(void **state) {
 static void a_write_quorum_of_other_nodes_ends_the_wait(void **state) {
     (void)state;
     struct rig *rig = as_coordinator(3);
-    for (int key = 0; key < 2; key++) {
-        answer(rig, 'B', "stored");
-        answer(rig, 'C', "stored");
-    }
+    answer(rig, 'B', "stored");
+    answer(rig, 'C', "stored");
     rig_forget(rig);
     peer_reads_whole(rig, 'C', "k");
     says(rig, "C: object a1=v");
@@ -217,16 +212,6 @@ static void a_write_quorum_of_other_nodes_ends_the_wait(void **state) {
 }
 
 /* ---- a node stores all of a batch or none ---- */
-
-static void a_coordinator_finishes_the_batch_that_fills_its_backlog(void **state) {
-    (void)state;
-    struct rig *rig = with_two_keys((struct rig_options){0});
-    lock_both(rig);
-    rig->disk.is_nearly_behind = true;
-    peer_settles(rig, 'B', "set k v", "set j w");
-    says(rig, "disk: write k a1=v", "disk: write j aa1=w", "B: group of...", "C: group of...");
-    rig_free(rig);
-}
 
 static void a_replica_finishes_the_batch_that_fills_its_backlog(void **state) {
     (void)state;
@@ -266,14 +251,13 @@ int main(void) {
         cmocka_unit_test(a_later_write_waits),
         cmocka_unit_test(a_late_hint_waits),
         cmocka_unit_test(a_lock_waits),
-        cmocka_unit_test(a_batch_waits_for_one_that_arrived_under_its_lock),
+        cmocka_unit_test(a_commit_waits_for_a_batch_that_arrived_under_its_lock),
         cmocka_unit_test(anti_entropy_waits),
         cmocka_unit_test(a_bootstrap_waits),
         cmocka_unit_test(a_catch_up_copies_no_part_of_an_unsynced_write),
         cmocka_unit_test(a_matching_digest_is_confirmed_at_once),
         cmocka_unit_test(a_message_does_not_wait_for_later_batches),
         cmocka_unit_test(a_write_quorum_of_other_nodes_ends_the_wait),
-        cmocka_unit_test(a_coordinator_finishes_the_batch_that_fills_its_backlog),
         cmocka_unit_test(a_replica_finishes_the_batch_that_fills_its_backlog),
         cmocka_unit_test(a_replica_that_cannot_read_one_key_stores_none),
         cmocka_unit_test(a_fallback_takes_a_whole_batch_and_hands_it_off_after_the_fsync),

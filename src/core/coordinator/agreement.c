@@ -1,7 +1,6 @@
 #include "coordinator/agreement.h"
 
 #include "consensus/expiry_time.h"
-#include "coordinator/bundle.h"
 #include "coordinator/commit.h"
 #include "coordinator/consistency.h"
 #include "coordinator/extra_copies.h"
@@ -294,16 +293,16 @@ void agreement_ship(struct shard *shard, const struct log_entry *entry) {
     if (!shipping_is_on(shard)) {
         return;
     }
-    const struct bundle_frame outer = bundle_begin(shard, entry->partition);
+    struct message_put *puts = NULL;
+    size_t count = 0;
     struct reader writes = reader_of(entry->change.writes);
     for (struct log_write write; log_write_read(&writes, &write);) {
         if (write.delta.size > 0) {
-            const struct message_put put =
-                replica_put_message(shard, shard->ring, entry->partition, write.key, write.delta);
-            bundle_ship(shard, &put, entry->is_inherited ? (struct instant){1} : entry->since);
+            puts = arena_grow(&shard->scratch, puts, count, sizeof(*puts));
+            puts[count++] = replica_put_message(shard, shard->ring, entry->partition, write.key, write.delta);
         }
     }
-    bundle_end(shard, outer);
+    shipping_add_puts(shard, puts, count, entry->is_inherited ? (struct instant){1} : entry->since);
 }
 
 enum storage_status agreement_merge(struct shard *shard, const struct log_entry *entry, const struct log_write *write) {

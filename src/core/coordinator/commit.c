@@ -2,7 +2,6 @@
 
 #include "base/numbers.h"
 #include "coordinator/batch.h"
-#include "coordinator/bundle.h"
 #include "coordinator/lifecycle.h"
 #include "coordinator/lifetimes.h"
 #include "coordinator/participants.h"
@@ -204,9 +203,7 @@ static void send_put(struct shard *shard, struct request *request, struct partic
         put.hint_for = participant_replica_id(request, participant);
         trace_hint(shard, request, participant);
     }
-    if (must_wait || !bundle_add(shard, member, &put)) {
-        message_encode_put(output, &put);
-    }
+    message_encode_put(output, &put);
     participant_mark_asked(shard, participant);
 }
 
@@ -218,7 +215,7 @@ static void send_to_regions(struct shard *shard, struct request *request, struct
         struct message_put put =
             replica_put_message(shard, request->ring, request->partition, request->operation.key, object);
         put.request = request->write.receipts.put;
-        bundle_ship(shard, &put, shard_now(shard));
+        shipping_add_puts(shard, &put, 1, shard_now(shard));
     }
 }
 

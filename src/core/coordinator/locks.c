@@ -212,12 +212,10 @@ void locks_end(struct shard *shard, struct request *request) {
                                shard->load.locked_bytes);
 }
 
-/* A lock that has joined an atomic batch is left to that batch, which may be waiting for another key. */
 struct request *locks_find_granted(const struct shard *shard, struct view key, struct hybrid_time locked_at) {
     struct request *holder = key_lock_holder(shard, key);
-    const bool is_that_lock = holder != NULL && holder->state == REQUEST_LOCKED &&
-                              !origin_has(&holder->origin, REQUESTER_COMMITS_LOCKS) &&
-                              holder->write.version.stamp.time.value == locked_at.value;
+    const bool is_that_lock =
+        holder != NULL && holder->state == REQUEST_LOCKED && holder->write.version.stamp.time.value == locked_at.value;
     return is_that_lock ? holder : NULL;
 }
 
@@ -239,14 +237,6 @@ void locks_linger(struct shard *shard, struct request *request) {
 }
 
 /* The delta comes here only if this node is still the key's coordinator. */
-void locks_await_delta(struct shard *shard, struct request *request) {
-    locks_linger(shard, request);
-    if (router_is_first(shard, request->partition)) {
-        timers_schedule(&shard->timers, &request->deadline.timer,
-                        instant_after_ms(shard_now(shard), LINGER_MS + (uint64_t)request->operation.deadline_ms));
-    }
-}
-
 /* An actor that was drawn for this lock is in no record of the key, so no other write would continue it. */
 void locks_give_up_dots(struct shard *shard, const struct request *request) {
     const struct request_version *version = &request->write.version;

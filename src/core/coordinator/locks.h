@@ -1,14 +1,13 @@
 /* Keys that are locked for a transaction, at their coordinator. OPERATION_LOCK takes the key's lock and reads the key,
  * like any conditional write. It is then answered with the object, but the request lives on and keeps the lock:
  *
- *     READING --> LOCKING --answered--> LOCKED --OPERATION_SETTLE with changes--> APPLYING (atomic_batch.h)
+ *     READING --> LOCKING --answered--> LOCKED --OPERATION_SETTLE with changes--> APPLYING (settle.h)
  *                                          |
  *                                          +--> unlocked: a SETTLE without changes, or the deadline
  *
  * If the deadline passes, the transaction's node becomes unreachable, or a decided SETTLE fails, the key's delta may
  * still arrive from a redo record (merge_write.h). The lock then lingers until the delta arrives, so that the next
- * transaction is likely to read it. It waits for at most 300 ms, plus the transaction's deadline if the key's
- * coordinator refused the SETTLE.
+ * transaction is likely to read it. It waits for at most 300 ms.
  *
  * The answer includes the version that the transaction's writes will have. A SET that another replica coordinates in
  * the meantime, because of a failure, is therefore later and wins, as if the transaction had run before it. */
@@ -32,10 +31,8 @@ void locks_release_granted(struct shard *shard, struct view key, struct hybrid_t
 void locks_extend(struct shard *shard, struct request *request, uint32_t lease_ms);
 /* For a holder that keeps its key for long. The requests in its queue wait longer, or get BUSY in time. */
 void locks_attend_queue(struct shard *shard, const struct request *holder);
-/* The lock ends soon, or when its delta arrives. The request may have joined an atomic batch that has failed. */
+/* The lock ends soon, or when its delta arrives. The request may have failed to write the delta of a SETTLE. */
 void locks_linger(struct shard *shard, struct request *request);
-/* Like locks_linger(), but the delta is in a stored redo record. The lock waits for it as long as its client does. */
-void locks_await_delta(struct shard *shard, struct request *request);
 /* The lock ends without a write here, but its dots may be written from a redo record. */
 void locks_give_up_dots(struct shard *shard, const struct request *request);
 /* The request leaves the LOCKED state, to be written or to end. */

@@ -8,10 +8,9 @@
 /* Several heartbeats, so that the answer also reaches a forwarding node in time. */
 enum { ANSWER_MARGIN_MS = 300 };
 
-/* A lock that lingers, or that has joined an atomic batch, has a time limit of its own. */
+/* A lock that lingers has a time limit of its own. */
 static bool belongs_to_transaction(const struct request *request) {
-    return request->state == REQUEST_LOCKED && request->origin.kind != ORIGIN_NOBODY &&
-           !origin_has(&request->origin, REQUESTER_COMMITS_LOCKS);
+    return request->state == REQUEST_LOCKED && request->origin.kind != ORIGIN_NOBODY;
 }
 
 bool long_locks_renew(struct shard *shard, struct view ids, uint32_t lease_ms) {

@@ -1,6 +1,5 @@
 #include "coordinator/merge_write.h"
 
-#include "coordinator/bundle.h"
 #include "coordinator/commit.h"
 #include "coordinator/lifecycle.h"
 #include "coordinator/locks.h"

@@ -1,13 +1,13 @@
 #include "coordinator/write_scope.h"
 
 #include "base/mutant.h"
-#include "coordinator/bundle.h"
 #include "coordinator/no_ops.h"
 #include "coordinator/region_choice.h"
 #include "coordinator/request.h"
 #include "coordinator/rerouting.h"
 #include "links/lane.h"
 #include "links/progress.h"
+#include "regions/shipping.h"
 
 struct scoped_reply {
     struct map_node node;
@@ -120,7 +120,7 @@ static bool ship_copy(struct shard *shard, const struct request *request, struct
     if (status == STORAGE_FOUND) {
         struct message_put put = replica_put_message(shard, request->ring, request->partition, key, object);
         put.request = ret_receipts->put;
-        bundle_ship(shard, &put, shard_now(shard));
+        shipping_add_puts(shard, &put, 1, shard_now(shard));
     } else if (status == STORAGE_ABSENT && !request_writes_hint(shard, request) &&
                request_replica_is_in_sync(shard, request)) {
         memset(ret_receipts->copies, LIMIT_REPLICAS, sizeof(ret_receipts->copies)); /* the key has just been purged */

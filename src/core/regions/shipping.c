@@ -1,9 +1,12 @@
 #include "regions/shipping.h"
 
+#include "base/mutant.h"
+#include "links/lane.h"
 #include "regions/inbox.h"
 #include "regions/shipping_state.h"
 #include "regions/sync_schedule.h"
 #include "replica/collections/catch_ups.h"
+#include "ring/regional_key.h"
 
 /* ---- life ---- */
 
@@ -71,6 +74,7 @@ void shipping_release(struct shard *shard) {
     for (size_t i = 0; i < LIMIT_REGIONS; i++) {
         outbox_release(&shipping->destinations[i].outbox);
     }
+    buffer_release(&shipping->batch);
     inbox_release(shipping->inbox);
     shipped_operations_release(&shipping->operations);
     syncs_release(&shipping->syncs);
@@ -80,10 +84,21 @@ void shipping_release(struct shard *shard) {
 
 /* ---- events ---- */
 
-void shipping_add(struct shard *shard, struct partition partition, struct view puts, struct instant since) {
-    for (struct destination *to = NULL; (to = next_destination(shard, to)) != NULL;) {
-        outbox_add_write(shard, to, partition, puts, since);
+void shipping_add_puts(struct shard *shard, const struct message_put *puts, size_t count, struct instant since) {
+    struct buffer *batch = &shard->shipping->batch;
+    for (size_t i = 0; i < count; i++) {
+        ENSURE(puts[i].partition.value == puts[0].partition.value);
+        if (!key_is_regional(puts[i].key)) {
+            group_add_put(batch, &puts[i]);
+        }
+        if (buffer_size(batch) > 0 && (i + 1 == count || MUTANT(SHIPMENT_SPLITS_BATCH))) {
+            for (struct destination *to = NULL; (to = next_destination(shard, to)) != NULL;) {
+                outbox_add_write(shard, to, puts[i].partition, buffer_view(batch), since);
+            }
+            buffer_clear(batch);
+        }
     }
+    buffer_shrink(batch, BULK_BYTES);
 }
 
 void shipping_add_operation(struct shard *shard, struct region region, const struct operation *operation,

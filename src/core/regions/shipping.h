@@ -13,10 +13,11 @@
 #include "regions/shipping_types.h"
 #include "shared/origin.h"
 
-/* Ships the PUTs, which are the body of a GROUP, as one atomic batch. `since` is when a node first stored one of them.
- * For each PUT with a request id, shard->up.shipped() follows in a later step once for each region that has stored it.
+/* Ships PUTs of one partition as one atomic batch, without those of regional keys. `since` is when a node first stored
+ * one of them. For each PUT with a request id, shard->up.shipped() follows in a later step once for each region that
+ * has stored it.
  */
-void shipping_add(struct shard *shard, struct partition partition, struct view puts, struct instant since);
+void shipping_add_puts(struct shard *shard, const struct message_put *puts, size_t count, struct instant since);
 
 /* As core_ship(), for an operation that another region coordinates. */
 void shipping_add_operation(struct shard *shard, struct region region, const struct operation *operation,

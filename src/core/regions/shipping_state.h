@@ -29,6 +29,7 @@ struct shipping {
     struct sync_target target;
     struct compressor compressor;
     struct buffer groups;             /* of the shipment that is being encoded */
+    struct buffer batch;              /* scratch space */
     struct instant neighbour_lost_at; /* or when this shard began to ship */
     uint64_t writes_shipped, writes_deferred, objects_synced, bytes_sent, syncs_done;
 };

@@ -248,8 +248,7 @@ struct shard {
     struct held_replies *held_replies;
     struct woken_clients *woken_clients;
     struct runners *runners;
-    struct atomic_batches *atomic_batches;
-    struct bundle *bundle;
+    struct settlements *settlements;
     struct transactions *transactions;
     struct transaction_queue *transaction_queue;
     struct redos *redos;

@@ -14,8 +14,7 @@
  * Transactions cannot deadlock: one that holds locks waits only for younger or committing ones (key_lock.c). Otherwise
  * it unlocks, waits for the busy key or for its contended first key, and begins again with its old age.
  *
- * The keys of one partition are written as an atomic batch, and a redo record makes several batches atomic
- * (transaction_commit.h).
+ * It commits through the logs, or with a redo record if it is sloppy (transaction_commit.h).
  *
  * A transaction that only reads usually takes no locks (snapshots.h).
  *

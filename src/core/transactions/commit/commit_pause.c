@@ -4,9 +4,9 @@
 #include "replica/hints/hint_count.h"
 #include "replica/redo_log.h"
 #include "shared/shard_state.h"
-#include "transactions/commit/atomic_batch.h"
 #include "transactions/commit/leader_answers.h"
 #include "transactions/commit/prepared.h"
+#include "transactions/commit/settle.h"
 #include "transactions/transaction_keys.h"
 
 static bool runs_commit(const struct shard *shard) {
@@ -40,11 +40,11 @@ static bool awaits_entries(struct shard *shard, enum poll_verb verb) {
 /* Lock holders and keepers report too, because the node that runs a transaction may be unreachable. */
 struct commit_activity commit_pause_poll(struct shard *shard, enum poll_verb verb, uint32_t pause_ms) {
     const uint64_t counts[] = {
-        shard->options.shard_index,     shard->transactions->commits,
-        shard->atomic_batches->written, shard->redo_log->stored_pieces,
-        shard->hint_count->handed_off,  shard->participants->prepared + shard->participants->commits};
-    const bool is_committing = awaits_entries(shard, verb) || runs_commit(shard) ||
-                               shard->atomic_batches->map.size > 0 || !redo_log_is_empty(shard);
+        shard->options.shard_index,    shard->transactions->commits,
+        shard->settlements->written,   shard->redo_log->stored_pieces,
+        shard->hint_count->handed_off, shard->participants->prepared + shard->participants->commits};
+    const bool is_committing = awaits_entries(shard, verb) || runs_commit(shard) || shard->settlements->running > 0 ||
+                               !redo_log_is_empty(shard);
     if (verb != POLL_PEEK) {
         shard->transactions->paused_until = instant_after_ms(shard_now(shard), verb == POLL_PAUSE ? pause_ms : 0);
         shard->hint_count->kept_until = shard->transactions->paused_until;

@@ -71,7 +71,7 @@ struct key_commit {
     size_t written_bytes;         /* of the operations that have changed it; 0: it is unchanged */
     uint64_t staged_tree;         /* the id of the one that replaces it, or 0 */
     uint8_t holder_shard;
-    bool is_in_batch;           /* it has been sent in the atomic batch */
+    bool is_in_batch;           /* it has been sent with a transfer's delta */
     struct wall_time judged_at; /* unless this is 0, its leader counts what was due by then as expired */
     struct wall_time relied_on; /* the latest expiry after that which the run has seen, or 0 */
 };

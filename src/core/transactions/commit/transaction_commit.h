@@ -5,8 +5,7 @@
  *     PREPARING --> STORING --> BATCH --> MERGING
  *
  * - STORING makes a redo record durable on W nodes (redo.h). A commit needs one unless a batch does all its work.
- * - BATCH sends one message to one lock holder, which writes all of it or nothing (atomic_batch.h). It has the delta
- *   that names a transfer's staged tree.
+ * - BATCH sends the delta that names a transfer's staged tree to the destination's lock holder (settle.h).
  * - MERGING writes the record's deltas that are not written yet, and drops the record.
  *
  * Invariants:
