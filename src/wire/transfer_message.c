@@ -98,8 +98,7 @@ void transfer_step_encode(struct buffer *buffer, const struct transfer_step *ste
     }
     if (step->kind == TRANSFER_FIND) {
         write_u64(buffer, step->find.tree);
-        write_u64(buffer, step->find.write.actor);
-        write_varint(buffer, step->find.write.n);
+        write_bytes(buffer, step->find.dots);
         return;
     }
     if (step->kind == TRANSFER_SLICE) {
@@ -162,8 +161,7 @@ bool transfer_step_decode(struct view bytes, struct transfer_step *ret_step) {
     }
     if (kind == TRANSFER_FIND) {
         *ret_step = (struct transfer_step){.kind = TRANSFER_FIND, .find.tree = read_u64(&reader)};
-        ret_step->find.write.actor = read_u64(&reader);
-        ret_step->find.write.n = read_varint(&reader);
+        ret_step->find.dots = read_bytes(&reader, reader_left(&reader));
         return reader_finished(&reader);
     }
     *ret_step = (struct transfer_step){.kind = kind == TRANSFER_SLICE ? TRANSFER_SLICE : TRANSFER_APPEND};

@@ -6,7 +6,7 @@
  *               | u8 2, u64 tree, u64 actor, varint n, u64 time, varint born, varint lease in ms, u8 kind,
  *                 u8 is last, u8 is for a log, varint rank, elements                   APPEND
  *               | u8 3, varint lease in ms, (varint lock)*                             RENEW
- *               | u8 4, u64 tree, u64 actor, varint n                                FIND; answered with a u8
+ *               | u8 4, u64 tree, dots                                               FIND; answered with a u8
  *      install  = u64 tree, u8 kind, varint expires at */
 #ifndef GRAMME_WIRE_TRANSFER_MESSAGE_H
 #define GRAMME_WIRE_TRANSFER_MESSAGE_H
@@ -71,7 +71,7 @@ struct renew_request {
 /* Asks a replica for the tree that a committed write names (coordinator/tree_search.h). */
 struct find_request {
     uint64_t tree;
-    struct dot write;
+    struct view dots; /* that the write applies (orset/dot_set.h) */
 };
 
 /* The values of both are sent. */

@@ -9,11 +9,12 @@
 
 /* ---- at each replica ---- */
 
-/* A replica applies a write with its tree or not at all, so the write's dot proves that it has the elements. */
-static bool has_installed(struct shard *shard, const struct object *object, struct dot dot) {
+/* A replica applies a write with its tree or not at all, so the write's dots prove that it has the elements. */
+static bool has_installed(struct shard *shard, const struct object *object, struct view dots) {
+    struct reader reader = reader_of(dots);
     struct orset_header header;
     return object->collection != NULL && orset_header_decode(object->collection->bytes, &shard->scratch, &header) &&
-           dot_set_has(header.state.context, dot);
+           dot_set_covers(header.state.context, dot_set_read(&reader, &shard->scratch));
 }
 
 bool tree_search_answer(struct shard *shard, struct view key, const struct find_request *find,
@@ -24,9 +25,9 @@ bool tree_search_answer(struct shard *shard, struct view key, const struct find_
     const enum storage_status status = replica_load(shard, partition, key, &copy);
     *ret_result = (struct result){.outcome = OUTCOME_BUSY};
     if ((status == STORAGE_FOUND || status == STORAGE_ABSENT) && staging_load(shard, partition)) {
-        const enum tree_finding finding = has_installed(shard, &copy.object, find->write) ? TREE_IS_INSTALLED
-                                          : staging_has_durably(shard, key, find->tree)   ? TREE_IS_STAGED
-                                                                                          : TREE_IS_ABSENT;
+        const enum tree_finding finding = has_installed(shard, &copy.object, find->dots) ? TREE_IS_INSTALLED
+                                          : staging_has_durably(shard, key, find->tree)  ? TREE_IS_STAGED
+                                                                                         : TREE_IS_ABSENT;
         *ret_result = (struct result){.outcome = OUTCOME_DONE, .object = view_of(&findings[finding], 1)};
     }
     return status != STORAGE_PENDING;
@@ -130,12 +131,11 @@ void tree_search_begin(struct shard *shard, struct partition partition, const st
     struct object delta;
     struct update update;
     if (!object_decode(write->delta, &shard->scratch, &delta) || staging_named_by(&delta) == 0 ||
-        !part_as_update(&delta, &shard->scratch, &update) || update.applied.count == 0) {
+        !part_as_update(&delta, &shard->scratch, &update)) {
         return;
     }
-    const struct dot_run written = update.applied.runs[0];
-    const struct transfer_step step = {.kind = TRANSFER_FIND,
-                                       .find = {staging_named_by(&delta), {written.actor, written.last}}};
+    const struct transfer_step step = {
+        .kind = TRANSFER_FIND, .find = {staging_named_by(&delta), dot_set_bytes(update.applied, &shard->scratch)}};
     const struct blob memory = blob_take(&shard->blobs, sizeof(struct search));
     struct search *search = (void *)memory.data;
     struct buffer encoded = {0};

@@ -91,8 +91,7 @@ static void store_record(struct shard *shard, struct partition partition) {
     buffer_release(&record);
 }
 
-/* The repair of a damaged file may have taken some of their nodes, so the trees count as having lived through a loss.
- */
+/* The repair of a damaged file may have taken some of their nodes, so each tree gets an outdated count of losses. */
 static void add_stored(struct shard *shard, struct partition partition, struct view record) {
     struct reader items = reader_of(record);
     struct orset_header header;

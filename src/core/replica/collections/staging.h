@@ -2,11 +2,10 @@
  * (transactions/execution/transfer.h). Their nodes are in the store, but no key's record has their headers, so no read,
  * repair or backup sees them.
  *
- *     GROWING --the last append--> COMPLETE --the key's record is stored with it--> installed
- *        |                          |    |                                             ^
- *        |                          |    +--it is for a log--> DURABLE ----------------+
- *        |                          |                             +--two epochs have passed since its lease ended--+
- *        +--------------------------+--its lease ends, or the replica loses data of the partition--> discarded <---+
+ *     GROWING --the last append--> COMPLETE, or DURABLE if it is for a log --the key is stored with it--> installed
+ *
+ * A GROWING or COMPLETE tree is discarded when its lease ends, or the replica loses data of the partition. A DURABLE
+ * one is discarded two garbage-collection epochs after its lease has ended.
  *
  * A crash leaves nothing of a tree that is not DURABLE but nodes for the sweep (repair/node_sweep.h). A log entry may
  * name a DURABLE tree, whose header is in a record among the partition's nodes (wire/staged_record.h).
