@@ -71,7 +71,7 @@
     X(REDO_DROPPED_EARLY, "redo-dropped-early", "a redo record is dropped before its deltas are durable")              \
     X(REDO_FORGOTTEN_AT_BOOT, "redo-forgotten-at-boot", "a restarted keeper does not look for its redo records")       \
     X(GROUP_FORGETS_PENDING, "group-forgets-pending", "XREADGROUP does not make its entries pending")                  \
-    X(REDO_IGNORES_CONDITION, "redo-ignores-condition", "a replay deletes the source of a RENAME that never happened") \
+    X(TREE_NOT_INSTALLED, "tree-not-installed", "a large RENAME clears its destination without the staged tree")       \
     X(EVICT_WITHOUT_HORIZON, "evict-without-horizon", "a replica evicts a key and remembers nothing")                  \
     X(RESTART_FORGETS_HORIZON, "restart-forgets-horizon", "a restarted replica accepts what it had evicted")           \
     X(VOLATILE_EVICTS_ALL, "volatile-evicts-all", "a volatile policy evicts keys without a TTL")                       \

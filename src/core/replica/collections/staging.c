@@ -1,5 +1,6 @@
 #include "replica/collections/staging.h"
 
+#include "base/mutant.h"
 #include "orset/staged.h"
 #include "replica/collections/collection_work.h"
 #include "replica/collections/tree_nodes.h"
@@ -378,7 +379,8 @@ enum storage_status staging_install(struct collection_access *access, uint64_t i
     if (cleared == NULL || tree == NULL || tree->state == TREE_GROWING || !is_usable(shard, tree, access->key)) {
         return STORAGE_ERROR;
     }
-    if (tree->state == TREE_LOST || dot_set_has(cleared->header.state.context, tree->first)) {
+    if (tree->state == TREE_LOST || dot_set_has(cleared->header.state.context, tree->first) ||
+        MUTANT(TREE_NOT_INSTALLED)) {
         return STORAGE_FOUND; /* there is nothing to install, or a catch-up was faster */
     }
     struct object installed = *object;

@@ -414,7 +414,7 @@ static void take_inspection(struct shard *shard, struct redo *redo, const struct
 /* If some replicas but fewer than W have the destination, anti-entropy will bring it to the others. */
 static enum progress_made advance_checking(struct shard *shard, struct redo *redo) {
     struct round *round = &redo->round;
-    bool has_condition = redo->header.condition.dot.n != 0 && !MUTANT(REDO_IGNORES_CONDITION);
+    bool has_condition = redo->header.condition.dot.n != 0;
     if (has_condition && !round->is_open && may_retry(shard, redo)) {
         inspect_replicas(shard, redo);
     }
