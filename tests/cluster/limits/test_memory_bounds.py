@@ -171,9 +171,12 @@ def test_a_collection_on_disk_with_large_elements_is_not_loaded_whole():
 def test_the_cache_takes_the_free_memory_and_gives_it_up_for_a_command():
     with bounded_node(storage="rocksdb", durability="none", shards=1) as (node, client):
         fill(client, "ZADD", "scores", 440000, lambda number: [number, number])
+        sizes = []
         for start in range(0, 30000, 100):
             pipeline(client, [["SET", number, b"x" * 10000] for number in range(start, start + 100)])
-        assert int(node.info()["gramme_storage_buffer_bytes"]) > LIMIT_MIB * MIB // 4
+            sizes.append(int(node.info()["gramme_storage_buffer_bytes"]))
+        # The cache shrinks whenever the memtables grow, so its last size depends on when they were flushed.
+        assert max(sizes) > LIMIT_MIB * MIB // 4 and sizes[-1] > LIMIT_MIB * MIB // 8, (max(sizes), sizes[-1])
         expect_refusal(client, "needs more memory", ["ZRANGE", "scores", 0, -1])
 
 
