@@ -5,7 +5,6 @@
 #include "coordinator/lifecycle.h"
 #include "coordinator/participants.h"
 #include "coordinator/read.h"
-#include "coordinator/router_choice.h"
 #include "coordinator/versioning.h"
 #include "coordinator/write_obstacle.h"
 #include "links/lane.h"

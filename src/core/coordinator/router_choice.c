@@ -112,13 +112,6 @@ int router_choose_owner(const struct shard *shard, const struct ring *ring, cons
     return chosen;
 }
 
-bool router_is_first(const struct shard *shard, struct partition partition) {
-    const struct operation any = {.kind = OPERATION_LOCK};
-    int place = router_choose_owner(shard, shard->ring, &any, partition, 0);
-    return place < 0 ? !ring_is_owner(shard->ring, partition, shard->self)
-                     : member_index_equal(ring_preference(shard->ring, partition)[place], shard->self);
-}
-
 /* A node that is leaving, has left or was declared dead would exit with its hints undelivered. The ring stops calling a
  * node leaving once it has left, but the process serves its clients until it has shut down. */
 static bool stays_to_deliver_hints(const struct shard *shard) {

@@ -10,8 +10,6 @@ bool router_needs_first_replica(const struct shard *shard, const struct operatio
 /* Returns the coordinator's index in the preference list, or -1. `tried` has a bit for each index to leave out. */
 int router_choose_owner(const struct shard *shard, const struct ring *ring, const struct operation *operation,
                         struct partition partition, uint64_t tried);
-/* Whether this node coordinates the partition's writes, as far as it knows. */
-bool router_is_first(const struct shard *shard, struct partition partition);
 /* False if this node must not assign versions, because its clock is off or its store has failed. */
 bool router_may_stamp(const struct shard *shard);
 /* Whether this node may coordinate as a fallback when no replica is reachable. */
