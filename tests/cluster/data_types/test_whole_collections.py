@@ -122,7 +122,7 @@ def test_a_rename_on_disk_while_a_replica_is_down():
 
 
 def test_a_rename_survives_a_kill_of_all_nodes():
-    """The reply comes before any store has the new key, so the nodes must find their staged trees again."""
+    """The kill may come before the stores have the new key. transfers/power_failure.scenario makes sure of that."""
     with harness.Cluster(3, on_disk=True) as cluster:
         with cluster.nodes[0].connect() as client:
             fill_set(client, "set0", range(COUNT))

@@ -2,6 +2,7 @@
 nothing written. Each test has a node of its own, because the kernel keeps only one peak for a process."""
 
 import contextlib
+import itertools
 import re
 import resource
 import sys
@@ -171,12 +172,17 @@ def test_a_collection_on_disk_with_large_elements_is_not_loaded_whole():
 def test_the_cache_takes_the_free_memory_and_gives_it_up_for_a_command():
     with bounded_node(storage="rocksdb", durability="none", shards=1) as (node, client):
         fill(client, "ZADD", "scores", 440000, lambda number: [number, number])
-        sizes = []
-        for start in range(0, 30000, 100):
+        starts = itertools.count(0, 100)
+
+        def write_more():
+            start = next(starts)
             pipeline(client, [["SET", number, b"x" * 10000] for number in range(start, start + 100)])
-            sizes.append(int(node.info()["gramme_storage_buffer_bytes"]))
-        # The cache shrinks whenever the memtables grow, so its last size depends on when they were flushed.
-        assert max(sizes) > LIMIT_MIB * MIB // 4 and sizes[-1] > LIMIT_MIB * MIB // 8, (max(sizes), sizes[-1])
+            return int(node.info()["gramme_storage_buffer_bytes"])
+
+        for _ in range(300):
+            write_more()
+        # The cache shrinks while the memtables fill, and grows again only with further writes.
+        wait_until(lambda: write_more() > LIMIT_MIB * MIB // 4, "the cache has a quarter of the memory")
         expect_refusal(client, "needs more memory", ["ZRANGE", "scores", 0, -1])
 
 
