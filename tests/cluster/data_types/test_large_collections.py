@@ -447,10 +447,12 @@ def test_removing_a_collection_frees_its_nodes():
         def stored():
             return [int(node.info()["used_memory"]) for node in cluster.nodes]
 
-        limit = max(stored()) + 3000 * 4000 / 2
+        # Buffers and the allocator's caches keep up to 6 MB after any load, so the collections must be much larger.
+        count, size = 8000, 4000
+        limit = max(stored()) + count * size / 2
         for kind, removal in removals:
             key = key_of(kind)
-            add(first, kind, key, range(1, 3001), 4000, batch=50)
+            add(first, kind, key, range(1, count + 1), size, batch=50)
             wait_until(lambda: min(stored()) > limit, f"all replicas have the {kind.name}")
             ask(second, *([removal[0], key, *removal[1:]] if removal else ["FLUSHALL"]))
             if kind is SET:  # without a write, the space is reclaimed only after minutes
