@@ -34,6 +34,7 @@ struct following {
 struct stored_log {
     uint64_t generation;
     uint64_t oldest_epoch;     /* of the entries that the log or the disk may have */
+    uint64_t loaded_index;     /* of the log that this process has read from the disk */
     size_t entry_bytes;        /* at most what a start would read, which includes retired entries */
     struct list_node outdated; /* its vote record lacks changes */
     struct list_node unstored; /* its log records lack some too, so it needs a new vote record at once */

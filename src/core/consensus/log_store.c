@@ -252,7 +252,7 @@ static bool take_record(struct shard *shard, struct acceptor *acceptor, struct v
     acceptor->stored.generation = record.generation;
     acceptor_replace_log(shard, acceptor, &record.image);
     const bool is_whole = replay(shard, acceptor, record.sections);
-    acceptor->following.durable = acceptor->log.head.index;
+    acceptor->following.durable = acceptor->stored.loaded_index = acceptor->log.head.index;
     acceptor->stored.entry_bytes = acceptor->log.entry_bytes;
     if (is_old) {
         log_store_add_whole(shard, acceptor);
@@ -320,6 +320,7 @@ static void clear_acceptor(struct shard *shard, struct acceptor *acceptor) {
     set_state(shard->acceptors, acceptor, ACCEPTOR_UNUSED);
     acceptor->promise = (struct term){0};
     acceptor->stored.oldest_epoch = UINT64_MAX;
+    acceptor->stored.loaded_index = 0;
     mark_stored(shard->log_store, acceptor);
     list_remove_if_linked(&acceptor->mergeable);
     list_remove_if_linked(&acceptor->unreported);

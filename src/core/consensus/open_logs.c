@@ -1,5 +1,6 @@
 #include "consensus/open_logs.h"
 
+#include "consensus/availability.h"
 #include "consensus/terms.h"
 #include "links/lane.h"
 #include "ring/regional_key.h"
@@ -72,6 +73,29 @@ bool open_log_may_be_ahead(const struct shard *shard, struct partition partition
            placement_mark != ring_placement_mark(shard->ring, partition) ||
            (asker != NULL && !open_log_pairs_with(shard, partition, asker)) ||
            acceptor->log.entry_bytes > SEARCHED_BYTES_MAX || open_log_writes_key(shard, partition, key);
+}
+
+static bool has_unmerged_past(const struct acceptor *acceptor) {
+    for (const struct log_entry *entry = NULL; (entry = partition_log_next(&acceptor->log, entry)) != NULL;) {
+        if (entry->first_index <= acceptor->stored.loaded_index && !log_entry_is_merged(entry)) {
+            return true;
+        }
+    }
+    return acceptor->state == ACCEPTOR_WANTED || acceptor->state == ACCEPTOR_LOADING;
+}
+
+bool open_log_is_recovering(const struct shard *shard, struct partition partition) {
+    return shard->acceptors->of != NULL && has_unmerged_past(&shard->acceptors->of[partition.value]) &&
+           (ring_replica_count(shard->ring) == 1 || availability_reason(shard, partition) == REASON_NOT_LEADER);
+}
+
+bool open_logs_are_recovering(const struct shard *shard) {
+    LIST_FOR_EACH (const struct acceptor, acceptor, open, &shard->acceptors->open) {
+        if (open_log_is_recovering(shard, acceptor->partition)) {
+            return true;
+        }
+    }
+    return shard->acceptors->wanted + shard->acceptors->loading > 0;
 }
 
 bool open_log_outruns_only_store(const struct shard *shard, struct view key) {

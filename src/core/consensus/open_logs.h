@@ -30,6 +30,12 @@ bool open_log_may_be_ahead(const struct shard *shard, struct partition partition
 /* Since when a write may have been acknowledged that other regions need, and that is not being shipped. 0: none has. */
 struct instant open_logs_oldest_unshipped(const struct shard *shard);
 
+/* Whether this replica's store may still lack writes from before its start, because the log is not read or not merged
+ * yet. It is false while the other replicas make no majority, since that log may then never be committed. */
+bool open_log_is_recovering(const struct shard *shard, struct partition partition);
+/* Whether any log of this shard is being read, or is recovering. */
+bool open_logs_are_recovering(const struct shard *shard);
+
 /* Whether this is the key's only replica, and its store may lack an acknowledged write. A transaction is only in the
  * log until its outcome has arrived, and after a crash so are the latest writes, until a term merges them. */
 bool open_log_outruns_only_store(const struct shard *shard, struct view key);

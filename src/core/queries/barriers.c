@@ -7,12 +7,13 @@
 #include "shared/shard_state.h"
 
 /* A leader with a hung disk can keep a question for a request's whole time, of which the listing needs a part. */
-enum { BARRIER_DEADLINES = DEADLINES_MOST / 2 };
+enum { BARRIER_DEADLINES = DEADLINES_MOST / 2, PAUSE_MS = 10 };
 
 struct barrier {
     struct origin origin;
     struct blob memory; /* its own */
     struct alarm limit; /* it is scheduled until the origin has its answer */
+    struct alarm pause; /* between two rounds of questions */
     size_t awaited;
 };
 
@@ -31,27 +32,44 @@ static void on_answer(struct shard *shard, uint64_t address, const struct result
     if (--barrier->awaited > 0) {
         return;
     }
-    struct barrier ended = *barrier;
+    const bool is_awaited = timer_is_scheduled(&barrier->limit.timer);
+    if (is_awaited && open_logs_are_recovering(shard)) {
+        timers_schedule(&shard->timers, &barrier->pause.timer, instant_after_ms(shard_now(shard), PAUSE_MS));
+        return;
+    }
+    const struct origin origin = barrier->origin;
+    struct blob memory = barrier->memory;
     timers_cancel(&shard->timers, &barrier->limit.timer);
-    blob_give(&shard->blobs, &ended.memory);
-    if (timer_is_scheduled(&ended.limit.timer)) {
-        answer(shard, ended.origin);
+    blob_give(&shard->blobs, &memory);
+    if (is_awaited) {
+        answer(shard, origin);
     }
 }
 
-void barriers_begin(struct shard *shard, const struct origin *origin) {
+static void ask_leaders(struct shard *shard, struct barrier *barrier) {
     static const struct requester requester = {.answer = on_answer};
+    const struct origin own = origin_of(&requester, (uintptr_t)barrier);
     size_t count;
     const struct partition *partitions = open_logs_find(shard, &count);
-    const struct blob memory = blob_take(&shard->blobs, sizeof(struct barrier));
-    struct barrier *barrier = (void *)memory.data;
-    *barrier = (struct barrier){.origin = *origin, .memory = memory, .limit.ring = on_limit, .awaited = count + 1};
-    timers_schedule(&shard->timers, &barrier->limit.timer,
-                    instant_after_ms(shard_now(shard), BARRIER_DEADLINES * (uint64_t)shard->options.deadline_ms));
-    const struct origin own = origin_of(&requester, (uintptr_t)barrier);
+    ENSURE(barrier->awaited == 0);
+    barrier->awaited = count + 1;
     for (size_t i = 0; i < count; i++) {
         leader_question_send(shard, partitions[i], (struct leader_question){.kind = QUESTION_BARRIER},
                              shard->options.deadline_ms / 2, &own);
     }
     on_answer(shard, (uintptr_t)barrier, NULL);
+}
+
+static void on_pause_ended(struct shard *shard, struct alarm *alarm) {
+    ask_leaders(shard, CONTAINER_OF(alarm, struct barrier, pause));
+}
+
+void barriers_begin(struct shard *shard, const struct origin *origin) {
+    const struct blob memory = blob_take(&shard->blobs, sizeof(struct barrier));
+    struct barrier *barrier = (void *)memory.data;
+    *barrier =
+        (struct barrier){.origin = *origin, .memory = memory, .limit.ring = on_limit, .pause.ring = on_pause_ended};
+    timers_schedule(&shard->timers, &barrier->limit.timer,
+                    instant_after_ms(shard_now(shard), BARRIER_DEADLINES * (uint64_t)shard->options.deadline_ms));
+    ask_leaders(shard, barrier);
 }

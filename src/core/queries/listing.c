@@ -13,6 +13,7 @@
 #include "version/shown.h"
 #include "consensus/acceptor.h"
 #include "consensus/expiry_time.h"
+#include "consensus/open_logs.h"
 #include "replica/collections/collection_parts.h"
 
 static_assert(1 << LISTING_SHARD_BITS >= LIMIT_SHARDS, "a cursor names any shard");
@@ -203,16 +204,16 @@ static bool is_shown(const struct shard *shard, const struct listing_request *re
     if (shard_of_partition(shard, partition) != shard->options.shard_index) {
         return false;
     }
-    return request->is_share
-               ? partition.value >= request->first &&
-                     bitmap_has(blob_view(&request->asked), partition.value - request->first) &&
-                     replica_role(shard, partition) == ROLE_HOLDER && !informed_is_withheld(shard, partition)
-               : lanes_is_primary(shard, partition);
+    return request->is_share ? partition.value >= request->first &&
+                                   bitmap_has(blob_view(&request->asked), partition.value - request->first) &&
+                                   replica_role(shard, partition) == ROLE_HOLDER &&
+                                   !informed_is_withheld(shard, partition) && !open_log_is_recovering(shard, partition)
+                             : lanes_is_primary(shard, partition);
 }
 
 static bool is_whole(const struct shard *shard, struct partition partition) {
     const struct keyspace_table *table = shard->options.keyspaces;
-    bool is_informed = true;
+    bool is_informed = !open_log_is_recovering(shard, partition);
     for (size_t index = 0; index < table->count; index++) {
         is_informed = is_informed && replica_is_informed(shard, &table->keyspaces[index], partition);
     }

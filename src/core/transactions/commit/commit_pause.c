@@ -25,7 +25,7 @@ static bool runs_commit(const struct shard *shard) {
 static bool awaits_entries(struct shard *shard, enum poll_verb verb) {
     size_t count;
     const struct partition *partitions = open_logs_find(shard, &count);
-    bool awaits_any = false;
+    bool awaits_any = open_logs_are_recovering(shard);
     for (size_t i = 0; i < count; i++) {
         const bool awaits =
             open_log_is_orphaned(shard, partitions[i]) || open_log_has_transaction(shard, partitions[i]);
