@@ -207,6 +207,7 @@ static void eval(struct call *call, struct view text, bool is_read_only) {
         /* A script without declared keys may compute their names. */
         .uses_other_keys = !has_first_key || message.key_count > 1,
         .spans_slots = keys_span_slots(message.keys, message.key_count),
+        .must_run_locally = !has_first_key,
         .allows_oom = declares(call, text, SCRIPT_ALLOW_OOM),
     };
     message.keys = plain_keys(call, message.key_count);
