@@ -13,6 +13,7 @@ enum {
     CHECKPOINT_MS_MIN = 1000,
     CHECKPOINT_MS_MAX = 10000,
     CHEAP_CHECKPOINT_LOGS = 16,
+    CHEAP_CHECKPOINT_BYTES = 1024 * 1024,
     BYTES_PER_CHECKPOINTED_LOG = 4096
 };
 /* Log records take at most this fraction of the free disk space. */
@@ -78,6 +79,13 @@ enum storage_status log_store_write_vote(struct shard *shard, struct acceptor *a
 
 /* ---- changes ---- */
 
+static struct buffer *next_log_record(struct log_store *store) {
+    if (buffer_size(&store->sections) == 0) {
+        write_u8(&store->sections, LOG_RECORD_FORMAT);
+    }
+    return &store->sections;
+}
+
 static void ask_for_flush(struct shard *shard, bool needs_sync) {
     shard->log_store->wants_flush = true;
     shard->log_store->wants_sync |= needs_sync;
@@ -95,7 +103,7 @@ void log_store_add_changes(struct shard *shard, struct acceptor *acceptor, uint6
     if (acceptor->stored.entry_bytes > LOG_FOLLOWER_BYTES_MAX) {
         mark_unstored(shard->log_store, acceptor);
     } else if (!list_node_linked(&acceptor->stored.unstored)) {
-        stored_section_add(&shard->log_store->sections, acceptor->partition,
+        stored_section_add(next_log_record(shard->log_store), acceptor->partition,
                            &(struct stored_section){acceptor->stored.generation, index, changes});
     }
     mark_outdated(shard->log_store, acceptor);
@@ -149,6 +157,16 @@ static void checkpoint(struct shard *shard) {
     store->checkpointed_at = shard_now(shard);
 }
 
+/* A checkpoint stores the entries that are not retired a second time. If they are large, it waits until it frees twice
+ * as much. */
+static bool frees_enough(const struct shard *shard) {
+    size_t kept_bytes = 0;
+    LIST_FOR_EACH (const struct acceptor, acceptor, stored.outdated, &shard->log_store->outdated) {
+        kept_bytes += acceptor->log.entry_bytes;
+    }
+    return kept_bytes <= CHEAP_CHECKPOINT_BYTES || shard->log_store->bytes >= 2 * kept_bytes;
+}
+
 /* A checkpoint writes a record for each changed log, which can cost more than the changes did. It therefore waits until
  * it frees enough bytes, unless garbage collection or a full disk needs it. */
 static bool checkpoint_is_due(const struct shard *shard) {
@@ -156,32 +174,30 @@ static bool checkpoint_is_due(const struct shard *shard) {
     const bool is_worthwhile = store->outdated_count <= CHEAP_CHECKPOINT_LOGS ||
                                store->bytes >= (size_t)store->outdated_count * BYTES_PER_CHECKPOINTED_LOG;
     const bool is_needed = shard->acceptors->oldest_epoch < shard->label->heard || load_disk_is_full(&shard->load);
-    return shard_has_elapsed(shard, store->checkpointed_at,
-                             is_worthwhile || is_needed ? CHECKPOINT_MS_MIN : CHECKPOINT_MS_MAX);
+    return shard_has_elapsed(shard, store->checkpointed_at, CHECKPOINT_MS_MAX) ||
+           (shard_has_elapsed(shard, store->checkpointed_at, CHECKPOINT_MS_MIN) &&
+            (is_needed || (is_worthwhile && frees_enough(shard))));
 }
 
 static bool has_outgrown_period(const struct shard *shard) {
     const struct disk_space *disk = &shard->load.disk;
     const uint64_t share = disk->free_bytes / FREE_SPACE_DIVISOR / shard->options.shard_count;
     const uint64_t limit = shard->load.budget.log_record_bytes;
-    return shard->log_store->bytes > (disk->total_bytes != 0 ? min_u64(share, limit) : limit);
+    return shard->log_store->bytes > (disk->total_bytes != 0 ? min_u64(share, limit) : limit) && frees_enough(shard);
 }
 
 static enum storage_status write_log_record(struct shard *shard, uint64_t token) {
     struct log_store *store = shard->log_store;
     struct storage *storage = &shard->options.storage;
     struct vote_key key;
-    buffer_clear(&store->record);
-    write_u8(&store->record, LOG_RECORD_FORMAT);
-    write_bytes(&store->record, buffer_view(&store->sections));
-    const enum storage_status status =
-        storage->write(storage->self, STORAGE_HINTS, storage_votes_of((struct partition){0}),
-                       log_record_key(shard->options.shard_index, store->next_slot, &key), buffer_view(&store->record),
-                       store->wants_sync ? DURABILITY_SYNC : DURABILITY_INTERVAL, token);
+    const enum storage_status status = storage->write(
+        storage->self, STORAGE_HINTS, storage_votes_of((struct partition){0}),
+        log_record_key(shard->options.shard_index, store->next_slot, &key), buffer_view(next_log_record(store)),
+        store->wants_sync ? DURABILITY_SYNC : DURABILITY_INTERVAL, token);
     if (status != STORAGE_ERROR) {
         store->next_slot++;
         store->stored_slots = (uint32_t)max_u64(store->stored_slots, store->next_slot);
-        store->bytes += buffer_size(&store->record);
+        store->bytes += buffer_size(&store->sections);
     }
     return status;
 }

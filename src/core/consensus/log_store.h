@@ -17,8 +17,8 @@
 struct log_store {
     struct list outdated;
     struct list unstored;
-    struct buffer sections; /* of the next log record */
-    struct buffer record;
+    struct buffer sections; /* the next log record, so far */
+    struct buffer record;   /* scratch space for a vote record */
     uint64_t generations;
     uint32_t next_slot;
     uint32_t stored_slots;

@@ -17,6 +17,7 @@
 enum { RECEIPT_MS = 10000, SWEEP_MS = 1000, KEPT_BUFFER_BYTES = 64 * 1024 };
 /* A log with more origins than this drops those that it has not heard from for that long. */
 enum { KEPT_ORIGINS = 32, IDLE_ORIGIN_MS = 60000 };
+enum { ELECTIONS_ON_DEMAND = 8, ELECTIONS_AHEAD_PER_TICK = 64 };
 
 static void on_run(struct shard *shard, struct alarm *alarm) {
     (void)alarm;
@@ -193,6 +194,21 @@ static void wake_idle_logs(struct shard *shard, void (*wake_leader)(struct shard
     }
 }
 
+/* An election takes three round trips and two fsyncs, for which one client after another would wait. A shard whose keys
+ * are in wide use therefore goes through its other partitions once, and their elections share messages and fsyncs. */
+static void elect_ahead(struct shard *shard) {
+    struct leaders *leaders = shard->leaders;
+    for (uint32_t begun = 0; leaders->elections >= ELECTIONS_ON_DEMAND && begun < ELECTIONS_AHEAD_PER_TICK &&
+                             leaders->next_ahead < ring_partition_count(shard->ring);) {
+        const struct partition partition = {(uint16_t)leaders->next_ahead++};
+        if (member_index_equal(ring_preference(shard->ring, partition)[0], shard->self) &&
+            leader_may_serve(shard, partition)) {
+            term_stand(shard, partition);
+            begun++;
+        }
+    }
+}
+
 static void tick_leaders(struct shard *shard, bool sweeps) {
     const bool may_be_unfit = peer_is_impaired(shard, shard->self) || shard->log_store->is_stalled ||
                               ring_phase(shard->ring) == RING_SETTLING;
@@ -256,6 +272,7 @@ void logs_tick(struct shard *shard, void (*wake_leader)(struct shard *shard, str
         wake_idle_logs(shard, wake_leader);
     }
     tick_leaders(shard, sweeps);
+    elect_ahead(shard);
     leaders_check_retirement(shard);
     retry_failed_merges(shard, sweeps);
     wake_lingering_logs(shard, wake_leader);

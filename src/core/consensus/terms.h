@@ -147,6 +147,7 @@ struct leaders {
     struct buffer change;     /* scratch space */
     uint32_t serving;
     uint32_t current;
+    uint32_t next_ahead; /* the next partition whose election may begin before a request needs it */
     uint64_t elections, failed_elections, appends, confirms;
 };
 
