@@ -1,6 +1,7 @@
 /* The steps of a shard, apart from those of its links (core/shard.h). */
 #include "base/numbers.h"
 #include "coordinator/coordinator.h"
+#include "consensus/log_store.h"
 #include "consensus/logs.h"
 #include "consensus/vote_copies.h"
 #include "coordinator/attempts.h"
@@ -169,8 +170,10 @@ void shard_tick(struct shard *shard, struct moment moment) {
     run_flows(shard, moment);
 }
 
+/* A timer would store the log record too, but a server's timers are up to a millisecond late. */
 bool shard_awaits_end_of_turn(const struct shard *shard) {
-    return !list_empty(&shard->leaders->ready) || timer_is_scheduled(&shard->listeners.turn_end.timer) ||
+    return !list_empty(&shard->leaders->ready) || log_store_needs_flush(shard) ||
+           timer_is_scheduled(&shard->listeners.turn_end.timer) ||
            (shard_has_ready_work(shard) && run_queue_has_time(&shard->load.queue));
 }
 
