@@ -170,7 +170,7 @@ struct cluster {
     bool has_upgrade;           /* a node speaks the next protocol from its time `upgraded` on */
     bool mixes_protocols;       /* nodes are upgraded and downgraded as they start */
     bool has_had_far_clock;     /* see clocks_in_use() */
-    bool has_had_low_disk;      /* a shard has been told that copies have no room */
+    bool has_had_low_disk;      /* a shard has found that copies have no room */
     bool has_one_fault_at_most; /* so no request may be sloppy, unless its quorum is 1 or N is below 3 */
     bool trusts_own_clocks;     /* see struct shard_options */
     bool reconfigures;          /* nodes start with any number of shards, and members change their zones */

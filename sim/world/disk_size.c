@@ -1,6 +1,7 @@
 #include "sim/world/disk_size.h"
 
 #include "core/shard.h"
+#include "shared/shard_state.h"
 
 enum { MEASURE_MS = 200, ENGINE_PARTS = 5 };
 
@@ -28,7 +29,10 @@ void node_measure_disk(struct node *node) {
             node->has_forced_room && space->level == SPACE_AMPLE
                 ? with_forced_room(node)
                 : store_space_after_backlog(node->shards[index].store, *space, node->shard_count);
-        node->cluster->has_had_low_disk |= disk_space_until(&reported, SPACE_LOW) == 0;
+        /* A shard also subtracts its log records from the last report. */
+        const struct disk_space *estimated = &node->shards[index].shard->load.disk;
+        node->cluster->has_had_low_disk |=
+            disk_space_until(&reported, SPACE_LOW) == 0 || disk_space_until(estimated, SPACE_LOW) == 0;
         shard_disk_space(node->shards[index].shard, reported);
     }
 }
