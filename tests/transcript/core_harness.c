@@ -1,5 +1,6 @@
 #include "core_harness.h"
 
+#include "consensus/log_store.h"
 #include "consensus/logs.h"
 #include "consensus/vote_copies.h"
 #include "core/shard.h"
@@ -279,9 +280,11 @@ static void flush(struct rig *rig) {
     }
 }
 
-/* The end of a turn sends and stores what the logs have collected. */
+/* The end of a turn sends and stores what the logs have collected. As in a server, a log record waits for a timer
+ * unless the shard asks for that step. */
 static bool end_turn(struct rig *rig) {
-    const bool has_work = logs_have_work(rig->shard);
+    const bool has_work =
+        logs_have_work(rig->shard) && (shard_awaits_end_of_turn(rig->shard) || !log_store_needs_flush(rig->shard));
     if (has_work) {
         shard_end_turn(rig->shard, rig->moment);
     }
