@@ -35,9 +35,10 @@ static const char *lock_problem(const struct shard *shard, const struct request 
         const struct request *waiter = CONTAINER_OF(node, struct request, waiting);
         /* Transactions with footprints let other requests go first, but keep their order among themselves. */
         uint64_t *previous_id = &previous_ids[has_footprints && waiter->operation.kind == OPERATION_LOCK ? 1 : 0];
-        /* Other requests may pass those that wait for woken clients. Transactions that hold no lock
-         * go by their age. */
-        const bool goes_by_age = waiter->operation.kind == OPERATION_LOCK && waiter->operation.lock.may_wait;
+        /* Other requests may pass those that wait for woken clients. Transactions that hold no lock, and
+         * requests that were tried before, go by their age. */
+        const bool goes_by_age = waiter->operation.kind == OPERATION_LOCK ? waiter->operation.lock.may_wait
+                                                                          : waiter->operation.first_try.ns != 0;
         const bool is_ordered = request_reads_before_writing(waiter) && !waiter->has_yielded && !goes_by_age;
         /* Upkeep never waits for woken clients, so it can get ahead of earlier writes, but never behind later ones. */
         const bool may_pass = waiter->operation.kind == OPERATION_UPKEEP && !request_is_linearizable(waiter);

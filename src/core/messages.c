@@ -3,11 +3,9 @@
 #include "consensus/election.h"
 #include "consensus/follower.h"
 #include "consensus/leader.h"
-#include "coordinator/moving_queues.h"
 #include "eviction/eviction.h"
 #include "expiry/expiry_announcer.h"
 #include "routing/read_batch.h"
-#include "routing/relay_deadlines.h"
 #include "routing/router.h"
 #include "core/steps.h"
 #include "links/member_space.h"
@@ -52,7 +50,6 @@
 #include "wire/fence_message.h"
 #include "wire/partition_message.h"
 #include "wire/impaired_message.h"
-#include "wire/lease_message.h"
 #include "wire/publish_message.h"
 #include "wire/removal_message.h"
 #include "wire/stage_message.h"
@@ -142,8 +139,6 @@ static const struct message_route routes[UINT8_MAX + 1] = {
     [MESSAGE_SHOWN] = {.of_one = publish_on_note},
     [MESSAGE_BOUND] = {.of_several = witness_receive},
     [MESSAGE_STORES_BEFORE] = {.of_several = witness_receive},
-    [MESSAGE_RENEW_LEASE] = {.of_one = relay_on_lease_renewal},
-    [MESSAGE_LEASE_RENEWED] = {.of_one = moving_queues_on_renewed},
     [MESSAGE_EVICTED] = {.of_one = eviction_on_notice},
     [MESSAGE_SHIPMENT] = {.of_several = shipping_receive},
     [MESSAGE_RECEIPT] = {.of_several = shipping_receive},
@@ -176,7 +171,7 @@ static const struct message_route routes[UINT8_MAX + 1] = {
     [MESSAGE_OPERATION] = {.with_fields = router_on_operation},
     [MESSAGE_RESULT] = {.with_fields = router_on_result},
     [MESSAGE_ABANDONED] = {.of_one = router_on_abandoned},
-    [MESSAGE_STILL_WORKING] = {.of_one = router_on_still_working},
+    [MESSAGE_PROGRESS] = {.of_one = router_on_progress},
     [MESSAGE_SUMMARY] = {.of_several = exchange_on_message},
     [MESSAGE_SUMMARY_ANSWER] = {.of_several = exchange_on_message},
     [MESSAGE_ALL_SAME] = {.of_several = exchange_on_message},

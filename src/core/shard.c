@@ -264,7 +264,6 @@ static void absorbed(struct shard *shard, uint64_t request, enum answer_status s
 
 static struct shard_calls calls_up(void) {
     return (struct shard_calls){.send_result = router_send_result,
-                                .still_working = router_send_still_working,
                                 .log_writes_key = open_logs_write_key,
                                 .log_outruns_only_store = open_log_outruns_only_store,
                                 .stamp_again = coordinator_retry_versions,

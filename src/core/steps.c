@@ -68,7 +68,7 @@
 /* One long reply must not keep its memory for good. */
 enum { KEPT_ENCODED_BYTES = 4 * 1024 * 1024 };
 
-static uint64_t oldest_label(const struct shard *shard) {
+static uint64_t oldest_label(struct shard *shard) {
     return min_u64(min_u64(coordinator_oldest_label(shard), attempts_oldest_epoch(shard)),
                    min_u64(transactions_oldest_label(shard), redos_oldest_label(shard)));
 }

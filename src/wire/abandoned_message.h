@@ -1,4 +1,4 @@
-/* Answers STILL_WORKING for a read whose client has left, so that the read need not begin. */
+/* Answers PROGRESS for a read whose client has left, so that the read need not begin. */
 #ifndef GRAMME_WIRE_ABANDONED_MESSAGE_H
 #define GRAMME_WIRE_ABANDONED_MESSAGE_H
 

@@ -285,7 +285,7 @@ bool message_decode_read_answer(struct view body, struct message_read_answer *re
     return true;
 }
 
-enum operation_tag { OPERATION_TAG_ATTEMPT = 3, OPERATION_TAG_FIRST_TRY = 4 };
+enum operation_tag { OPERATION_TAG_ATTEMPT = 3, OPERATION_TAG_FIRST_TRY = 4, OPERATION_TAG_LIMIT = 5 };
 
 enum { HOPPED = 1, HOPPED_FROM_CONFIRMER = 2 };
 
@@ -317,7 +317,7 @@ void message_encode_operation(struct buffer *buffer, const struct message_operat
     write_u64(buffer, message->sent.ns);
     operation_encode(buffer, &message->operation);
     const bool has_attempt = attempt_exists(&message->operation.attempt);
-    const uint64_t first_try_ns = message->hopped ? 0 : message->operation.first_try.ns;
+    const uint64_t first_try_ns = message->operation.first_try.ns;
     if (!has_attempt && first_try_ns == 0) {
         frame_end(buffer, frame);
         return;
@@ -328,6 +328,7 @@ void message_encode_operation(struct buffer *buffer, const struct message_operat
     }
     if (first_try_ns != 0) {
         tagged_write_number(buffer, OPERATION_TAG_FIRST_TRY, first_try_ns);
+        tagged_write_number(buffer, OPERATION_TAG_LIMIT, message->operation.limit_ms);
     }
     frame_end_tagged(buffer, frame, fields);
 }
@@ -335,7 +336,11 @@ void message_encode_operation(struct buffer *buffer, const struct message_operat
 void message_decode_operation_fields(struct view tagged, struct message_operation *message) {
     message->operation.attempt = read_attempt(tagged_value(tagged, OPERATION_TAG_ATTEMPT));
     const uint64_t first_try_ns = tagged_number(tagged, OPERATION_TAG_FIRST_TRY);
-    message->operation.first_try.ns = !message->hopped && time_is_sane(first_try_ns) ? first_try_ns : 0;
+    const uint64_t limit_ms = tagged_number(tagged, OPERATION_TAG_LIMIT);
+    if (first_try_ns != 0 && first_try_ns <= message->sent.ns && limit_ms <= UINT32_MAX) {
+        message->operation.first_try.ns = first_try_ns;
+        message->operation.limit_ms = (uint32_t)limit_ms;
+    }
 }
 
 static size_t value_bytes_max(enum operation_kind kind) {
@@ -412,17 +417,19 @@ bool message_decode_result(struct view body, struct message_result *ret_message)
     return true;
 }
 
-void message_encode_still_working(struct buffer *buffer, uint64_t request, uint32_t extra_ms) {
-    size_t frame = frame_begin(buffer, MESSAGE_STILL_WORKING);
-    write_varint(buffer, request);
-    write_u32(buffer, extra_ms);
+void message_encode_progress(struct buffer *buffer, const struct message_progress *message) {
+    size_t frame = frame_begin(buffer, MESSAGE_PROGRESS);
+    write_varint(buffer, message->request);
+    write_u32(buffer, message->extra_ms);
+    write_u8(buffer, message->is_work ? 1 : 0);
     frame_end(buffer, frame);
 }
 
-bool message_decode_still_working(struct view body, uint64_t *ret_request, uint32_t *ret_extra_ms) {
+bool message_decode_progress(struct view body, struct message_progress *ret_message) {
     struct reader reader = reader_of(body);
-    *ret_request = read_varint(&reader);
-    *ret_extra_ms = read_u32(&reader);
+    ret_message->request = read_varint(&reader);
+    ret_message->extra_ms = read_u32(&reader);
+    ret_message->is_work = read_u8(&reader) != 0;
     return reader_finished(&reader);
 }
 

@@ -46,10 +46,10 @@ enum message_kind {
     MESSAGE_READ_ANSWER = 7,
     MESSAGE_OPERATION = 8,
     MESSAGE_RESULT = 9,
-    MESSAGE_LEAVING = 10,       /* no body: its sender takes no new requests (links/leaving.h) */
-    MESSAGE_GROUP = 11,         /* bodies of PUTs, each behind its size in four bytes: they are taken in one step */
-    MESSAGE_STILL_WORKING = 12, /* the sender of an OPERATION should wait for another deadline, or longer */
-    MESSAGE_COMPARE = 13,       /* wire/compare_message.h */
+    MESSAGE_LEAVING = 10,  /* no body: its sender takes no new requests (links/leaving.h) */
+    MESSAGE_GROUP = 11,    /* bodies of PUTs, each behind its size in four bytes: they are taken in one step */
+    MESSAGE_PROGRESS = 12, /* the sender of an OPERATION should wait for another deadline, or longer */
+    MESSAGE_COMPARE = 13,  /* wire/compare_message.h */
     MESSAGE_COMPARED = 14,
     MESSAGE_PROBE = 20, /* wire/detector_message.h */
     MESSAGE_PROBE_ACK = 21,
@@ -174,6 +174,12 @@ struct message_operation {
     bool sender_confirms; /* routing/confirming.h */
 };
 
+struct message_progress {
+    uint64_t request;
+    uint32_t extra_ms; /* beyond one deadline */
+    bool is_work;      /* it also moves the request's end (core/shared/deadline.h) */
+};
+
 struct message_result {
     uint64_t request;
     struct result result;
@@ -194,7 +200,7 @@ void message_encode_read(struct buffer *buffer, const struct message_read *messa
 void message_encode_read_answer(struct buffer *buffer, const struct message_read_answer *message);
 void message_encode_operation(struct buffer *buffer, const struct message_operation *message);
 void message_encode_result(struct buffer *buffer, const struct message_result *message);
-void message_encode_still_working(struct buffer *buffer, uint64_t request, uint32_t extra_ms);
+void message_encode_progress(struct buffer *buffer, const struct message_progress *message);
 
 /* The body of a put alone, as a node gives it to itself. */
 void message_add_put(struct buffer *buffer, const struct message_put *message);
@@ -217,7 +223,7 @@ bool message_decode_result(struct view body, struct message_result *ret_message)
 bool message_decode_result_floors(struct view tagged, struct floors *ret_floors);
 /* Sets `work_us` and `delay_us`. */
 void message_decode_result_fields(struct view tagged, struct result *result);
-bool message_decode_still_working(struct view body, uint64_t *ret_request, uint32_t *ret_extra_ms);
+bool message_decode_progress(struct view body, struct message_progress *ret_message);
 
 enum hello_status { HELLO_MORE, HELLO_READY, HELLO_CORRUPT };
 

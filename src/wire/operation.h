@@ -174,9 +174,10 @@ struct operation {
      * only parts whose bits they have, and a QUERY has the bits of the one part that it reads. 0: the whole key. */
     uint64_t footprint;
     struct attempt attempt; /* a tagged field of the message */
-    /* When its first try began, if it has been given a new deadline since; otherwise 0. Only mail carries it. */
-    struct instant first_try;
-    uint8_t retries; /* how many new deadlines it has had in this shard */
+    /* These three belong to core/shared/deadline.h, and are 0 during a first try. */
+    struct instant first_try; /* when that began */
+    uint32_t limit_ms;        /* from then to the request's end */
+    uint8_t retries;          /* after a pause; never sent */
     /* Only the member that is named after the kind is valid. */
     union {
         /* Also of an INSTALL. The largest member is first, so that an initializer that names none clears them all. */
@@ -206,7 +207,7 @@ struct operation {
         struct transaction_options transaction;
         struct {
             int64_t age;       /* of the transaction: a smaller one is older */
-            uint32_t lease_ms; /* coordinator/long_locks.h; 0: none */
+            uint32_t lease_ms; /* coordinator/locks.h; 0: none */
             bool may_wait;     /* for any other transaction, because it holds no lock */
         } lock;
         struct {
@@ -401,6 +402,11 @@ enum { OPERATION_EVICTS = OPERATION_TOMBSTONE | OPERATION_IF_PRESENT | OPERATION
 
 static inline bool operation_evicts(const struct operation *operation) {
     return (operation->flags & OPERATION_EVICTS) == OPERATION_EVICTS;
+}
+
+/* `began` is when the present try began. */
+static inline struct instant operation_first_try(const struct operation *operation, struct instant began) {
+    return operation->first_try.ns != 0 ? operation->first_try : began;
 }
 
 static inline bool operation_is_watch(const struct operation *operation) {

@@ -1,5 +1,6 @@
 /* Why an operation has ended as it has, where a caller acts on that. Decisions use the reason and never the wording of
- * an error, which can quote a client's own text. The values are sent between nodes. */
+ * an error, which can quote a client's own text. The values are sent between nodes, and stored in receipts.
+ * core/shared/deadline.c says which failures are tried again. */
 #ifndef GRAMME_WIRE_REASON_H
 #define GRAMME_WIRE_REASON_H
 
@@ -21,11 +22,15 @@ enum reason {
     REASON_UNKNOWN_SCRIPT = 16, /* a SCRIPT_BY_HASH must be sent again with its text */
     REASON_STALE_ATTEMPT = 17,  /* its id is too old or its batch was withdrawn, and a new attempt may succeed */
     REASON_NO_RECEIPT = 18,     /* this coordinator cannot leave a receipt where the attempt's origin would look */
-    REASON_LOAD = 19,           /* it has waited for other work, which makes progress, and should be sent again */
+    REASON_LOAD = 19,           /* it has timed out at a saturated shard */
     REASON_LONG_QUEUE = 20,     /* a forwarded transaction needs more time for a lock, and returns to its sender */
     REASON_HELD = 21,           /* of a read that was done: it has passed a lock */
     REASON_NO_MAJORITY = 22,    /* NOT_LEADER, and the node finds no majority for the partition */
     REASON_NO_VOTE = 23,        /* NOT_LEADER, and the replica does not count towards a majority */
+    REASON_QUEUE_MOVES = 24,    /* it needs more time in the queue of its key */
+    REASON_LONG_WRITE = 25,     /* likewise, behind a write of very many elements */
+    REASON_LONG_LOCK = 26,      /* a long script or transaction has its key */
+    REASON_LOCK_TIMEOUT = 27,   /* a transaction has not got its locks in time */
     REASON_COUNT,
 };
 

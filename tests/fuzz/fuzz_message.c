@@ -26,7 +26,6 @@
 #include "wire/space_message.h"
 #include "wire/impaired_message.h"
 #include "wire/speed_message.h"
-#include "wire/lease_message.h"
 #include "wire/member_record.h"
 #include "wire/members_message.h"
 #include "wire/membership_message.h"
@@ -474,8 +473,8 @@ static void check_request(uint8_t kind, struct view body) {
     case MESSAGE_OPERATION:
         check_operation(body);
         break;
-    case MESSAGE_STILL_WORKING:
-        (void)message_decode_still_working(body, &result.request, &(uint32_t){0});
+    case MESSAGE_PROGRESS:
+        (void)message_decode_progress(body, &(struct message_progress){0});
         break;
     case MESSAGE_RESULT:
         if (message_decode_result(body, &result)) {
@@ -633,8 +632,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         check_catch_up(kind, body);
     } else if (kind == MESSAGE_COMPARE || kind == MESSAGE_COMPARED) {
         check_compare(kind, body);
-    } else if (kind == MESSAGE_RENEW_LEASE || kind == MESSAGE_LEASE_RENEWED) {
-        (void)message_decode_lease(body, &(struct message_lease){0});
     } else if (kind == MESSAGE_EVICTED || kind == MESSAGE_USED) {
         check_eviction(kind, body);
     } else if (kind == MESSAGE_TRACKING) {

@@ -82,7 +82,7 @@ ROOMS = ["shared", "links", "replica", "members", "admin", "repair", "queues", "
 # The coordinator's other headers expose its requests. Only the folders that extend the write path may include them.
 COORDINATOR_PUBLIC = {f"coordinator/{name}.h" for name in ("coordinator", "node_reads",
                                                            "region_choice", "write_scope", "large_reads",
-                                                           "attempts", "moving_queues")}
+                                                           "attempts")}
 COORDINATOR_FRIENDS = {"coordinator", "routing", "transactions", "eviction", "expiry"}
 COORDINATOR_CHECKER = "sim/checkers/invariants.c"  # only reads them
 CIRCLE_MOST = 6  # modules of one room that know each other, directly or by way of others

@@ -12,7 +12,6 @@
 #include "wire/group_message.h"
 #include "wire/key_delta.h"
 #include "wire/partition_message.h"
-#include "wire/lease_message.h"
 #include "wire/membership_message.h"
 #include "wire/publish_message.h"
 
@@ -564,11 +563,7 @@ static void print_word_of_members(struct rig *rig, const struct frame *frame) {
 
 static void print_coordination(struct rig *rig, const struct frame *frame) {
     switch (frame->kind) {
-    case MESSAGE_RENEW_LEASE:
-    case MESSAGE_LEASE_RENEWED:
-        print_format(&rig->log, frame->kind == MESSAGE_RENEW_LEASE ? "renew lease" : "lease renewed");
-        break;
-    case MESSAGE_STILL_WORKING:
+    case MESSAGE_PROGRESS:
         print_format(&rig->log, "still working");
         break;
     default:

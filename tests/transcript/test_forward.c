@@ -1,7 +1,6 @@
 /* Forwarding: a node that owns no replica of the key sends the operation once to the best owner in reach (Dynamo,
  * section 6.4; routing/router.h). A is outside, the owners are B, C and D. */
 #include "coordinator/request.h"
-#include "coordinator/rerouting.h"
 #include "core_harness.h"
 #include "links/lane.h"
 #include "links/progress.h"
@@ -133,7 +132,7 @@ static void a_set_that_ran_out_of_owners_is_in_doubt(void **state) {
     says(rig, "B: operation set j v, hopped");
     peer_dies(rig, 'C');
     peer_dies(rig, 'B');
-    pass_ms(rig, DEADLINES_MOST * 1000);
+    pass_ms(rig, DEADLINES_MAX * 1000);
     says(rig, "client: -INDOUBT...");
     rig_free(rig);
 }
@@ -298,8 +297,8 @@ static void the_time_limit_of_a_stand_in_counts_from_the_first_try(void **state)
     answer(rig, 'C', "noreplicas");
     answer(rig, 'D', "noreplicas");
     const struct request *request = CONTAINER_OF(list_first(&rig->shard->coordinator->active), struct request, active);
-    assert_in_range(rerouting_end(rig->shard, &request->operation).ns, began.ns,
-                    instant_after_ms(began, DEADLINES_MOST * rig->shard->options.deadline_ms).ns);
+    assert_in_range(request_ends_at(rig->shard, request).ns, began.ns,
+                    instant_after_ms(began, DEADLINES_MAX * rig->shard->options.deadline_ms).ns);
     rig_free(rig);
 }
 
@@ -341,7 +340,7 @@ static void a_decline_after_a_lost_try_is_no_certainty(void **state) {
     says(rig, "D: operation set j v, hopped");
     answer(rig, 'D', "busy");
     says_nothing(rig);
-    pass_ms(rig, DEADLINES_MOST * 1000);
+    pass_ms(rig, DEADLINES_MAX * 1000);
     assert_memory_equal(last_reply(rig, 0), "-INDOUBT", 8);
     rig_free(rig);
 }

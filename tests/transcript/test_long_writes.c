@@ -82,18 +82,17 @@ static void a_write_waits_for_a_long_write_of_its_key(void **state) {
     group_free(group);
 }
 
-/* It waits for several deadlines first, but this removal takes longer still. */
-static void a_write_from_another_node_is_refused_before_it_is_in_doubt(void **state) {
+/* The removal takes longer than any request may wait for a queue. */
+static void a_write_from_another_node_waits_as_long(void **state) {
     (void)state;
     struct group *group = group_with_sorted_set();
     group_turns_sloppy(group);
     begin(group, 'A', OTHER_CLIENT, REMOVAL);
     group_run(group, 100);
     begin(group, 'B', 0, "ZPOPMIN k");
-    assert_memory_equal(late_reply(group, 'B', 0), "-BUSY the key is locked", 23);
-    group_run(group, LONG_ENOUGH_MS);
+    assert_string_equal(late_reply(group, 'B', 0), "[00, 0]");
     assert_string_equal(last_reply(group_rig(group, 'A'), OTHER_CLIENT), ":99");
-    expect(group, 'C', "ZRANGE k 0 -1", "[00]");
+    expect(group, 'C', "ZCARD k", ":0");
     group_free(group);
 }
 
@@ -125,7 +124,7 @@ int main(void) {
         cmocka_unit_test(readers_see_the_old_set_and_other_keys_are_written),
         cmocka_unit_test(a_read_waits_while_its_replica_merges_the_write),
         cmocka_unit_test(a_write_waits_for_a_long_write_of_its_key),
-        cmocka_unit_test(a_write_from_another_node_is_refused_before_it_is_in_doubt),
+        cmocka_unit_test(a_write_from_another_node_waits_as_long),
         cmocka_unit_test(a_coordinator_that_fails_during_its_task_has_written_nothing),
         cmocka_unit_test(a_long_write_without_replicas_at_its_end_writes_nothing),
     };

@@ -74,7 +74,7 @@ static void a_shard_that_does_not_answer_leaves_a_doubt_about_a_write(void **sta
     client_of(rig, 0, "SET hers v");
     client_of(rig, 1, "GET hers");
     rig_forget(rig);
-    pass_ms(rig, 900 + 3 * 1000 * DEADLINES_MOST);
+    pass_ms(rig, 900 + 3 * 1000 * DEADLINES_MAX);
     says_nothing(rig); /* it answers itself, and knows what moves there */
     pass_ms(rig, 200);
     says(rig, "client: -INDOUBT...", "client 1: -NOQUORUM...");

@@ -156,7 +156,7 @@ static void it_ends_after_some_deadlines_whatever_moves(void **state) {
     rig->agrees_with_reads = true;
     client(rig, "SET k v");
     disk_done(rig);
-    for (size_t other = 1; other <= DEADLINES_MOST * 5 / 4; other++) {
+    for (size_t other = 1; other <= DEADLINES_MAX * 5 / 4; other++) {
         rig_forget(rig);
         pass_ms(rig, 400);
         says_nothing(rig);

@@ -55,7 +55,7 @@ static void a_batch_ends_at_the_time_limit_of_a_retried_follower(void **state) {
     client_of(rig, 2, "INCR k");
     client_of(rig, 3, "INCR k");
     struct request *last = CONTAINER_OF(rig->shard->coordinator->active.head.previous, struct request, active);
-    last->operation.first_try.ns = shard_now(rig->shard).ns - 6500 * NS_PER_MS;
+    last->operation.first_try.ns = shard_now(rig->shard).ns - 7500 * NS_PER_MS;
     disk_done(rig);
     answer(rig, 'B', "stored");
     answer(rig, 'B', "same");

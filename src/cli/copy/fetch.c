@@ -2,7 +2,6 @@
 
 #include "base/heap.h"
 #include "rdb/payload.h"
-#include "cli/copy/limit_replies.h"
 
 struct key_copy *fetch_sizes(struct remote *remote, uint32_t database, const struct view *keys, size_t count) {
     enum { GUESSED_BYTES = 64 * 1024 }; /* where a host forbids MEMORY */
@@ -113,7 +112,8 @@ static void take_block(struct remote *remote, struct key_copy *copy, const struc
 static void take_separate(struct remote *remote, struct key_copy *copy, const struct request *requests,
                           struct arena *scratch) {
     const struct resp_reply *payload = requests[0].reply;
-    if (reply_is_error(payload) && error_reports_limit(payload->text)) {
+    /* DUMP has no arguments to get wrong, so such an error is about the value's size. Paging reports any other. */
+    if (reply_has_code(payload, "ERR")) {
         copy->state = COPY_PAGED;
     } else {
         remote_expect(remote, payload, "DUMP");

@@ -3,7 +3,6 @@
 #include "base/float_text.h"
 #include "rdb/group.h"
 #include "types/stream_id.h"
-#include "cli/copy/limit_replies.h"
 #include "server/clock.h"
 
 enum { PAGE_COUNT_FIRST = 16, PAGE_COUNT_MAX = 4096, PAGE_BYTES = 1024 * 1024 };
@@ -161,7 +160,7 @@ static void visit_elements(struct pager *pager) {
     set_cursor(pager, VIEW(""), VIEW("0"));
     for (bool has_more = true; has_more && pager->status == PAGES_READ;) {
         const struct resp_reply *reply = ask_page(pager, count);
-        if (count > 1 && reply_is_error(reply) && error_reports_limit(reply->text)) {
+        if (count > 1 && reply_has_code(reply, "ERR")) { /* the page may have been too large */
             count = 1;
             continue;
         }

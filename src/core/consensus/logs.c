@@ -148,7 +148,7 @@ void logs_run(struct shard *shard) {
 /* ---- ticks ---- */
 
 uint64_t logs_receipt_lifetime_ms(const struct shard *shard) {
-    return max_u64(RECEIPT_MS, (uint64_t)(DEADLINES_MOST + 2) * shard->options.deadline_ms);
+    return max_u64(RECEIPT_MS, (uint64_t)(DEADLINES_MAX + 2) * shard->options.deadline_ms);
 }
 
 static bool is_crowded(const struct shard *shard) {

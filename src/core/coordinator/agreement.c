@@ -9,7 +9,6 @@
 #include "coordinator/merge_write.h"
 #include "coordinator/no_ops.h"
 #include "coordinator/repeats.h"
-#include "coordinator/rerouting.h"
 #include "coordinator/tree_search.h"
 #include "coordinator/versioning.h"
 #include "coordinator/attempts.h"
@@ -113,15 +112,12 @@ static void end_with_term(struct shard *shard, const struct leader *leader, stru
 /* A request that ends may end others, so this collects their ids first. The followers of a batch end with the request
  * that leads it, so those that have written go first. */
 void agreement_end_term(struct shard *shard, const struct leader *leader) {
-    const struct list *lists[] = {&shard->coordinator->active, &shard->coordinator->locked};
     uint64_t *ids = NULL;
     size_t count = 0;
-    for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
-        LIST_FOR_EACH (const struct request, request, active, lists[i]) {
-            if (request->partition.value == leader->partition.value && request_needs_leader(request)) {
-                ids = arena_grow(&shard->scratch, ids, count, sizeof(*ids));
-                ids[count++] = request->id;
-            }
+    LIST_FOR_EACH (const struct request, request, in_partition, requests_of_partition(shard, leader->partition)) {
+        if (request_needs_leader(request)) {
+            ids = arena_grow(&shard->scratch, ids, count, sizeof(*ids));
+            ids[count++] = request->id;
         }
     }
     for (size_t i = 0; i < 2 * count; i++) {
@@ -199,7 +195,9 @@ static void open_own_attempt(struct shard *shard, struct request *request) {
 
 /* If not, the receipt has no reply, because it cannot tell whether W nodes have the write or a renewal was in time. */
 static bool commit_is_enough(const struct shard *shard, const struct request *request) {
-    const struct wall_time last_reply = {shard_wall(shard).ms + request_limit_ms(shard, request)};
+    const uint64_t end_ns =
+        max_u64(request_ends_at(shard, request).ns, instant_after_ms(shard_now(shard), shard->options.deadline_ms).ns);
+    const struct wall_time last_reply = {shard_wall(shard).ms + (end_ns - shard_now(shard).ns) / NS_PER_MS};
     return request_is_linearizable(request) || (!extra_copies_are_local(shard, &request->operation) &&
                                                 !expiry_is_due(request->write.renewal_deadline, last_reply));
 }
@@ -321,13 +319,11 @@ enum storage_status agreement_merge(struct shard *shard, const struct log_entry 
 void agreement_on_deadline(struct shard *shard, struct request *request) {
     const uint64_t limit_ms =
         request->operation.deadline_ms + 2 * (request->write.task_ms + progress_pace_ms(request->agreement.bytes));
-    const bool awaits_copies =
-        request->agreement.awaits_copies && shard_now(shard).ns < write_scope_limit(shard, request).ns;
-    if (awaits_copies || shard_now(shard).ns < instant_after_ms(request->begun, limit_ms).ns ||
-        progress_is_back(shard->progress, shard_now(shard)) || speed_excuses_delay(shard, request->begun, limit_ms)) {
-        if (!awaits_copies) {
-            shard->up.still_working(shard, &request->origin);
-        }
+    const bool is_at_work = !shard_has_elapsed(shard, request->begun, limit_ms);
+    const bool may_wait = request->agreement.awaits_copies || speed_excuses_delay(shard, request->begun, limit_ms);
+    if (is_at_work || progress_is_back(shard->progress, shard_now(shard)) ||
+        (may_wait && shard_now(shard).ns < request_ends_at(shard, request).ns)) {
+        progress_report(shard, &request->origin, is_at_work ? PROGRESS_WORK : PROGRESS_WAITING, 0);
         request_schedule_progress_check(shard, request);
         return;
     }

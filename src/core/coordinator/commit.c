@@ -40,8 +40,8 @@ struct result commit_growth_refusal(const struct shard *shard, const struct requ
     if (participants_lack_space(shard, request)) {
         return result_refused(REASON_DISK_FULL, VIEW(DISK_FULL_DETAIL));
     }
-    return result_refused(REASON_NONE,
-                          is_over_budget(shard, request) ? VIEW(BUDGET_FULL_DETAIL) : VIEW(MEMORY_SHORT_DETAIL));
+    return is_over_budget(shard, request) ? result_refused(REASON_NONE, VIEW(BUDGET_FULL_DETAIL))
+                                          : result_refused(REASON_MEMORY_FULL, VIEW(MEMORY_SHORT_DETAIL));
 }
 
 static bool has_added_to_part(const struct object *before, const struct object *after) {

@@ -10,29 +10,26 @@
 #include "coordinator/consistency.h"
 #include "coordinator/repeats.h"
 #include "coordinator/key_lock.h"
+#include "coordinator/key_queues.h"
 #include "coordinator/lifecycle.h"
 #include "coordinator/locks.h"
-#include "coordinator/long_locks.h"
-#include "coordinator/long_reads.h"
-#include "coordinator/long_writes.h"
 #include "coordinator/merge_write.h"
-#include "coordinator/moving_queues.h"
 #include "coordinator/node_reads.h"
 #include "coordinator/write_turns.h"
 #include "coordinator/read.h"
-#include "coordinator/rerouting.h"
 #include "coordinator/router_choice.h"
+#include "coordinator/timeouts.h"
 #include "coordinator/versioning.h"
 #include "links/lane.h"
 #include "links/progress.h"
-#include "links/speed.h"
 #include "queues/waits.h"
 #include "queues/woken_clients.h"
+#include "replica/label.h"
 
 /* A write is slow once it has taken this fraction of its deadline. */
 enum { SLOW_DEADLINE_DIVISOR = 4 };
 
-static alarm_handler on_deadline, on_hedge, on_next_step;
+static alarm_handler on_hedge, on_next_step;
 static parked_handler on_loaded;
 static woken_clients_handler on_woken_served;
 
@@ -51,10 +48,14 @@ void coordinator_init(struct shard *shard) {
     list_init(&coordinator->deferred);
     list_init(&coordinator->throttled);
     list_init(&coordinator->unversioned);
-    list_init(&coordinator->behind_puts);
+    list_init(&coordinator->contended);
+    coordinator->by_partition = ARENA_ARRAY(&shard->permanent, struct list, ring_partition_count(shard->ring));
+    for (size_t partition = 0; partition < ring_partition_count(shard->ring); partition++) {
+        list_init(&coordinator->by_partition[partition]);
+    }
     coordinator->next_step.ring = on_next_step;
-    coordinator->handlers =
-        (struct request_handlers){on_deadline, on_hedge, on_loaded, agreement_propose, agreement_awaits_expiries};
+    coordinator->handlers = (struct request_handlers){timeouts_on_deadline, on_hedge, on_loaded, agreement_propose,
+                                                      agreement_awaits_expiries};
     coordinator->hedge_credit = HEDGE_CREDIT_MAX;
     woken_clients_init(shard->woken_clients, on_woken_served);
     logs_init(shard, &host);
@@ -306,130 +307,10 @@ void coordinator_peer_lost(struct shard *shard, struct member_index member) {
     }
 }
 
-/* ---- deadlines ---- */
-
-static bool is_behind_large_value(const struct shard *shard, const struct request *request) {
-    const struct request *holder = key_lock_holder(shard, request->operation.key);
-    return holder != NULL && holder->operation.kind != OPERATION_LOCK &&
-           (key_lock_holder_is_idle(holder) || holder->large_bytes > 0);
-}
-
-static bool participant_makes_progress(struct shard *shard, const struct request *request, uint32_t index) {
-    const struct participant *participant = &request->quorum.participants[index];
-    uint64_t patience_ms = request->operation.deadline_ms;
-    if (participant->state != PARTICIPANT_ASKED) {
-        return false;
-    }
-    return index == request->quorum.self ? progress_disk_moves(shard, patience_ms)
-                                         : progress_peer_moves(shard, peer_of(shard, participant->member), patience_ms);
-}
-
-static bool phase_makes_progress(struct shard *shard, const struct request *request, uint64_t since_ms) {
-    uint64_t deadline_ms = request->operation.deadline_ms;
-    /* An answer to a read cannot be merged while a long task has frozen the key. */
-    bool awaits_disk = (request->wait != WAIT_NONE && request->wait != WAIT_TIMESTAMP) ||
-                       replica_is_frozen(shard, request->operation.key);
-    bool makes_progress = since_ms < deadline_ms + progress_pace_ms(shard->load.bytes) ||
-                          progress_is_back(shard->progress, shard_now(shard)) ||
-                          speed_excuses_delay(shard, request->begun, deadline_ms) ||
-                          (awaits_disk && progress_disk_reads(shard, deadline_ms));
-    for (uint32_t i = 0; i < request->quorum.count; i++) {
-        makes_progress = makes_progress || participant_makes_progress(shard, request, i);
-    }
-    return makes_progress;
-}
-
-/* The followers of a batch have no timers, and end with its leader. */
-static bool has_reached_limit_of_retries(const struct shard *shard, const struct request *request) {
-    uint64_t limit_ns = rerouting_limit(shard, &request->operation).ns;
-    LIST_FOR_EACH (const struct request, follower, waiting, &request->write.followers) {
-        limit_ns = min_u64(limit_ns, rerouting_limit(shard, &follower->operation).ns);
-    }
-    return shard_now(shard).ns >= limit_ns;
-}
-
-/* A request outlives its deadline while what it waits for makes progress (links/progress.h). */
-static bool may_outlive_deadline(struct shard *shard, const struct request *request) {
-    uint64_t since_ms = (shard_now(shard).ns - request->begun.ns) / NS_PER_MS;
-    uint64_t deadline_ms = request->operation.deadline_ms;
-    if (request->write.length == WRITE_LONG_IN_TASK) {
-        return since_ms < deadline_ms || progress_disk_reads(shard, deadline_ms);
-    }
-    if (request->write.length == WRITE_LONG && since_ms < deadline_ms) {
-        return true;
-    }
-    if (since_ms >= request_limit_ms(shard, request) ||
-        (request->write.task_ms == 0 && has_reached_limit_of_retries(shard, request))) {
-        return false;
-    }
-    switch (request->state) {
-    case REQUEST_QUEUED:
-    case REQUEST_THROTTLED:
-        return is_behind_large_value(shard, request);
-    case REQUEST_DEFERRED:
-        return true;
-    case REQUEST_READING: /* a lock's deadline is that of its transaction, which could not use it any more */
-        return request->operation.kind != OPERATION_LOCK && phase_makes_progress(shard, request, since_ms);
-    case REQUEST_COMMITTING:
-        return phase_makes_progress(shard, request, since_ms);
-    case REQUEST_APPLYING: /* a command on many elements may need thousands of tree nodes from the disk */
-        return request->wait == WAIT_DISK &&
-               (operation_is(&request->operation, TRAIT_COMMAND) || request->operation.kind == OPERATION_PROGRAM) &&
-               request_is_local(request) && progress_disk_reads(shard, deadline_ms);
-    case REQUEST_CONFIRMING: /* its section may follow a large one */
-        return phase_makes_progress(shard, request, since_ms);
-    case REQUEST_COMPUTING:
-    case REQUEST_AGREEING:
-    case REQUEST_LOCKING:
-    case REQUEST_LOCKED:
-        break;
-    }
-    return false;
-}
-
-/* Such a request keeps its key busy, which another replica could serve. */
-static bool awaits_bad_disk(const struct shard *shard, const struct request *request) {
-    return request->state == REQUEST_READING && request->wait == WAIT_DISK &&
-           peer_yields(shard, shard->self, request->partition);
-}
-
-static void on_deadline(struct shard *shard, struct alarm *alarm) {
-    struct request *request = CONTAINER_OF(alarm, struct request, deadline);
-    if (long_locks_outlast_deadline(shard, request)) {
-        return;
-    }
-    if (request->state == REQUEST_AGREEING) {
-        agreement_on_deadline(shard, request);
-    } else if (request->state == REQUEST_COMPUTING) {
-        long_read_on_deadline(shard, request);
-    } else if (origin_has(&request->origin, REQUESTER_COMMITS_LOCKS) && !request->write.is_sent) {
-        request->origin.requester->resume(shard, request->origin.token, true);
-    } else if (request->state == REQUEST_LOCKED) {
-        request_leave(shard, request);
-    } else if (request->state == REQUEST_READING && read_can_settle(request) && !awaits_bad_disk(shard, request)) {
-        read_on_deadline(shard, request, may_outlive_deadline(shard, request));
-    } else if (may_outlive_deadline(shard, request) && !awaits_bad_disk(shard, request)) {
-        if (request->state == REQUEST_APPLYING && request_is_local(request)) { /* it still needs a version */
-            uint64_t max_ms = 2 * DEADLINES_MOST * (uint64_t)request->operation.deadline_ms;
-            request->version_until = instant_after_ms(request->begun, max_ms);
-        }
-        request_schedule_progress_check(shard, request);
-        if (long_write_is_at_work(shard, request)) {
-            shard->up.still_working(shard, &request->origin);
-            locks_attend_queue(shard, request);
-        } else if (request->state == REQUEST_READING && request->wait == WAIT_NONE) {
-            read_on_hedge(shard, request); /* a replica may have become reachable since the last hedge */
-        }
-    } else if (key_lock_holder_is_idle(request) || request->state == REQUEST_DEFERRED) {
-        request_finish_with(shard, request, OUTCOME_BUSY, "");
-    } else {
-        request_fail(shard, request);
-    }
-}
+/* ---- time ---- */
 
 void coordinator_tick(struct shard *shard) {
-    moving_queues_tick(shard);
-    long_locks_attend_queues(shard);
+    key_queues_tick(shard);
 }
 
 static void on_hedge(struct shard *shard, struct alarm *alarm) {
@@ -451,31 +332,35 @@ static void on_next_step(struct shard *shard, struct alarm *alarm) {
 
 /* ---- questions ---- */
 
-struct oldest {
-    uint64_t ring_version;
-    uint64_t epoch;
-};
-
-static struct oldest find_oldest(const struct shard *shard) {
-    const struct list *lists[] = {&shard->coordinator->active, &shard->coordinator->locked};
-    struct oldest oldest = {ring_version(shard->ring), UINT64_MAX};
+/* New requests take the present ring and epoch, so the search is needed only from a change of either until the last
+ * older request has ended. A prepared transaction may keep its locks for long, and they send nothing. */
+static struct oldest_requests find_oldest(struct shard *shard) {
+    struct coordinator *coordinator = shard->coordinator;
+    const struct list *lists[] = {&coordinator->active, &coordinator->locked};
+    const struct oldest_requests present = {ring_version(shard->ring), shard->label->now};
+    struct oldest_requests oldest = present;
+    if (coordinator->oldest.ring_version == present.ring_version && coordinator->oldest.epoch == present.epoch) {
+        return present;
+    }
+    coordinator->oldest = present;
     for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
         LIST_FOR_EACH (const struct request, request, active, lists[i]) {
-            /* A prepared transaction may keep its locks for long, and they send nothing. */
-            uint64_t version = ring_version(request->state == REQUEST_AGREEING ? shard->ring : request->ring);
-            oldest.ring_version = version < oldest.ring_version ? version : oldest.ring_version;
-            oldest.epoch = request->epoch < oldest.epoch ? request->epoch : oldest.epoch;
+            const uint64_t version = ring_version(request->ring);
+            coordinator->oldest.ring_version = min_u64(coordinator->oldest.ring_version, version);
+            oldest.ring_version =
+                min_u64(oldest.ring_version, request->state == REQUEST_AGREEING ? UINT64_MAX : version);
+            coordinator->oldest.epoch = oldest.epoch = min_u64(oldest.epoch, request->epoch);
         }
     }
     return oldest;
 }
 
-uint64_t coordinator_oldest_version(const struct shard *shard) {
+uint64_t coordinator_oldest_version(struct shard *shard) {
     return find_oldest(shard).ring_version;
 }
 
-uint64_t coordinator_oldest_label(const struct shard *shard) {
-    return find_oldest(shard).epoch;
+uint64_t coordinator_oldest_label(struct shard *shard) {
+    return shard->coordinator->requests.size > 0 ? find_oldest(shard).epoch : UINT64_MAX;
 }
 
 /* The time that a large value takes by itself does not count as slowness. */

@@ -10,6 +10,8 @@
  *     commit.h         stores a sloppy draft on W nodes
  *     quorum.h         counts the answers
  *     key_lock.h       the order of requests for one key
+ *     key_queues.h     how long they wait for each other
+ *     timeouts.h       what happens at a deadline
  *     locks.h          keys that are locked for a transaction */
 #ifndef GRAMME_CORE_COORDINATOR_COORDINATOR_H
 #define GRAMME_CORE_COORDINATOR_COORDINATOR_H
@@ -51,9 +53,9 @@ void coordinator_retry_versions(struct shard *shard);
 /* ---- questions ---- */
 
 /* The oldest ring version that a request uses, or the present one. */
-uint64_t coordinator_oldest_version(const struct shard *shard);
+uint64_t coordinator_oldest_version(struct shard *shard);
 /* The oldest garbage-collection epoch in which a request began, or UINT64_MAX if there is no request. */
-uint64_t coordinator_oldest_label(const struct shard *shard);
+uint64_t coordinator_oldest_label(struct shard *shard);
 /* Whether requests wait for a later step, or the oldest write is slow because disks or peers are behind. */
 bool coordinator_is_behind(const struct shard *shard);
 void coordinator_figures(const struct shard *shard, const struct figure_list *list);

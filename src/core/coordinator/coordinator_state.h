@@ -43,6 +43,11 @@ struct request_handlers {
     bool (*awaits_expiries)(struct shard *shard, struct request *request, const struct object *object);
 };
 
+struct oldest_requests {
+    uint64_t ring_version;
+    uint64_t epoch;
+};
+
 struct coordinator {
     struct request_handlers handlers;
     struct map requests; /* by id */
@@ -51,17 +56,19 @@ struct coordinator {
     /* Every request is in one of these two. Several searches go through the active ones, so locks are kept apart. */
     struct list active;
     struct list locked;
+    struct list *by_partition;     /* every request is in one of these too */
+    struct oldest_requests oldest; /* as last found */
 
     /* Requests that are waiting, in order of arrival. */
     struct list deferred;    /* for a later step */
     struct list throttled;   /* for other large values to be written */
     struct list unversioned; /* for a timestamp */
-    struct list behind_puts; /* for a SET of their key to end, before they lock it for a transaction */
     struct alarm next_step;
     size_t confirming_bytes; /* of the results that wait for a round */
     uint64_t large_bytes;    /* of the large values that are being written */
 
-    struct map key_locks; /* by hash of key */
+    struct map key_locks;  /* by hash of key */
+    struct list contended; /* those of them that a request has had to queue for */
     struct map write_turns;
     void (*after_write_turn)(struct shard *shard, struct request *request);
     struct pool key_lock_pool;

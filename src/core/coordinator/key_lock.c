@@ -43,6 +43,7 @@ void key_lock_take_over(struct shard *shard, struct request *holder, struct requ
 void key_lock_free(struct shard *shard, struct key_lock *lock) {
     ENSURE(lock->holder == 0 && list_empty(&lock->queue));
     map_remove(&shard->coordinator->key_locks, &lock->node);
+    list_remove_if_linked(&lock->contended);
     blob_give(&shard->blobs, &lock->key);
     pool_give(&shard->coordinator->key_lock_pool, lock);
 }
@@ -130,6 +131,33 @@ bool key_lock_admits_transaction(const struct shard *shard, const struct key_loc
         meets_older = is_older_transaction(queued, operation);
     }
     return !meets_older || operation->lock.may_wait;
+}
+
+/* Returns NULL if no queued request began after `first_try`. */
+static struct request *first_younger(const struct key_lock *lock, struct instant first_try) {
+    struct request *queued = key_lock_next_queued(lock, NULL);
+    while (queued != NULL && operation_first_try(&queued->operation, queued->begun).ns <= first_try.ns) {
+        queued = key_lock_next_queued(lock, queued);
+    }
+    return queued;
+}
+
+/* Transactions have an order of their own, on which wait-die depends. */
+void key_lock_queue(struct shard *shard, struct key_lock *lock, struct request *request) {
+    const struct operation *operation = &request->operation;
+    const struct request *next = operation->first_try.ns != 0 && operation->kind != OPERATION_LOCK
+                                     ? first_younger(lock, operation->first_try)
+                                     : NULL;
+    if (key_lock_may_read_stale(operation, request_find(shard, lock->holder))) {
+        list_push_front(&lock->queue, &request->waiting);
+    } else if (next != NULL) {
+        list_insert_after(next->waiting.previous, &request->waiting);
+    } else {
+        list_push_back(&lock->queue, &request->waiting);
+    }
+    if (!list_node_linked(&lock->contended)) {
+        list_push_back(&shard->coordinator->contended, &lock->contended);
+    }
 }
 
 struct request *key_lock_next_queued(const struct key_lock *lock, const struct request *previous) {

@@ -16,6 +16,7 @@ struct key_lock {
     bool is_handing_over; /* a loop further up the stack is starting the queued requests */
     struct instant moved; /* when a holder last released it within its time */
     struct list queue;
+    struct list_node contended; /* in coordinator.contended, once a request has queued */
 };
 
 /* A read waits for a transaction's lock, so that it usually sees what the transaction writes. It must not fail because
@@ -39,6 +40,8 @@ struct key_lock *key_lock_blocking(const struct shard *shard, const struct opera
 /* Whether a transaction may queue for the lock without risking a deadlock. */
 bool key_lock_admits_transaction(const struct shard *shard, const struct key_lock *lock,
                                  const struct operation *operation);
+/* Adds the request at the end, or before all younger ones if it has been tried before. */
+void key_lock_queue(struct shard *shard, struct key_lock *lock, struct request *request);
 /* The queued request after `previous`, or the first one if `previous` is NULL. Returns NULL at the end. */
 struct request *key_lock_next_queued(const struct key_lock *lock, const struct request *previous);
 /* Removes the request whose turn it is from the queue. Returns NULL if that is empty. */

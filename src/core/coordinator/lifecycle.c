@@ -12,7 +12,7 @@
 #include "coordinator/participants.h"
 #include "coordinator/read.h"
 #include "coordinator/repeats.h"
-#include "coordinator/rerouting.h"
+#include "coordinator/retries.h"
 #include "coordinator/request_events.h"
 #include "coordinator/versioning.h"
 #include "queues/held_replies.h"
@@ -20,6 +20,7 @@
 #include "queues/woken_clients.h"
 #include "regions/shipping.h"
 #include "replica/sync/missed_writes.h"
+#include "shared/deadline.h"
 
 /* At most this many bytes of large values are being written at once, or a single larger value. Disks and connections
  * work in order, so small writes would otherwise queue behind all the large ones. */
@@ -146,11 +147,7 @@ void request_queue_or_enter(struct shard *shard, struct request *request, struct
     }
     if (lock != NULL) {
         request->was_queued = true;
-        if (key_lock_may_read_stale(&request->operation, request_find(shard, lock->holder))) {
-            list_push_front(&lock->queue, &request->waiting);
-        } else {
-            list_push_back(&lock->queue, &request->waiting);
-        }
+        key_lock_queue(shard, lock, request);
         if (key_lock_may_pass_transaction(&request->operation)) {
             timers_schedule(&shard->timers, &request->hedge.timer,
                             instant_after_ms(shard_now(shard), commit_wait_ms(shard)));
@@ -330,7 +327,7 @@ static struct result result_of_no_op(const struct shard *shard, const struct req
 }
 
 static bool is_redirect(const struct result *result) {
-    return reason_is_not_leader(result->reason) || reason_is_of_attempt(result->reason);
+    return retry_of(result) == RETRY_REDIRECTED;
 }
 
 /* Returns true if the router has taken over the operation of a client of this node. */
@@ -352,8 +349,9 @@ static bool returns_to_router(struct shard *shard, struct request *request, cons
 static void answer(struct shard *shard, struct request *request, struct result result) {
     struct coordinator *coordinator = shard->coordinator;
     struct view key = request->operation.key;
+    const bool is_own_fault = result.reason == REASON_STORE_FAILED;
     if (returns_to_router(shard, request, &result) ||
-        rerouting_takes(shard, &request->operation, &request->origin, &result, request->begun)) {
+        (!is_own_fault && retries_take(shard, &request->operation, &request->origin, &result, request->begun))) {
         return;
     }
     if (request->agreement.phase == AGREEMENT_PROPOSED && outcome_is_good(result.outcome)) {

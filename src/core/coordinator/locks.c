@@ -18,26 +18,12 @@ enum { LINGER_MS = 300 };
 
 /* ---- granting ---- */
 
-/* A sloppy write that takes no lock may still fail, so a transaction must not build on it. */
-static bool is_being_written(const struct shard *shard, struct view key) {
-    const struct list *active = &shard->coordinator->active;
-    LIST_FOR_EACH (const struct request, request, active, active) {
-        if (request_is_writing(request) && view_equal(request->operation.key, key)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 void locks_on_write_ended(struct shard *shard, struct view key) {
-    struct list *behind = &shard->coordinator->behind_puts;
-    for (struct list_node *node = list_first(behind); node != NULL; node = list_next(behind, node)) {
-        struct request *request = CONTAINER_OF(node, struct request, waiting);
-        if (view_equal(request->operation.key, key)) {
-            list_remove(node);
-            read_begin(shard, request);
-            return; /* only the holder of the key's lock can be in this list */
-        }
+    struct request *holder = key_lock_holder(shard, key);
+    if (holder != NULL && holder->lock.awaits_unlocked_write) {
+        ENSURE(holder->state == REQUEST_LOCKING);
+        holder->lock.awaits_unlocked_write = false;
+        read_begin(shard, holder);
     }
 }
 
@@ -113,8 +99,9 @@ void locks_grant(struct shard *shard, struct request *request, const struct copy
         return;
     }
     request->state = REQUEST_LOCKING;
-    if (request_may_meet_unlocked_write(shard, request) && is_being_written(shard, request->operation.key)) {
-        list_push_back(&shard->coordinator->behind_puts, &request->waiting);
+    /* A sloppy write that takes no lock may still fail, so a transaction must not build on it. */
+    if (request_meets_unlocked_write(shard, request)) {
+        request->lock.awaits_unlocked_write = true;
         return;
     }
     if (shard->load.locks > 0 &&
@@ -153,50 +140,43 @@ struct request *locks_find(const struct shard *shard, uint64_t id, struct view k
                                                                                                           : NULL;
 }
 
-/* A node that has forwarded a write reports it as in doubt at its deadline, so the answer must leave before that. */
-static bool is_about_to_time_out(const struct shard *shard, const struct request *queued) {
-    enum { MARGIN_MS = 300 };
-    return !operation_is(&queued->operation, TRAIT_SLEEPS) &&
-           request_left_ms(shard, queued, queued->operation.deadline_ms) < MARGIN_MS;
-}
-
-/* A client of this node is answered by its request itself, which can therefore go on waiting. A transaction may have
- * other keys locked, and must not. */
-static bool may_wait_longer(const struct request *queued) {
-    bool is_of_client = queued->origin.kind == ORIGIN_CLIENT || queued->origin.kind == ORIGIN_MESSAGE ||
-                        origin_has(&queued->origin, REQUESTER_SERVES_CLIENT);
-    return is_of_client && request_is_local(queued) && !operation_is(&queued->operation, TRAIT_SLEEPS) &&
-           queued->operation.kind != OPERATION_LOCK;
-}
-
-/* A request that ends may end others, so this collects their ids first. */
-void locks_attend_queue(struct shard *shard, const struct request *holder) {
-    const struct key_lock *lock = key_lock_find(shard, holder->operation.key);
-    uint64_t *ids = NULL;
-    size_t count = 0;
-    for (struct request *queued = lock != NULL ? key_lock_next_queued(lock, NULL) : NULL; queued != NULL;
-         queued = key_lock_next_queued(lock, queued)) {
-        if (holder->write.length != WRITE_SHORT && may_wait_longer(queued)) {
-            request_set_deadline(shard, queued, queued->operation.deadline_ms, 0);
-            shard->up.still_working(shard, &queued->origin);
-        } else if (is_about_to_time_out(shard, queued)) {
-            ids = arena_grow(&shard->scratch, ids, count, sizeof(*ids));
-            ids[count++] = queued->id;
-        }
-    }
-    for (size_t i = 0; i < count; i++) {
-        struct request *queued = request_find(shard, ids[i]);
-        if (queued != NULL && queued->state == REQUEST_QUEUED) {
-            request_refuse(shard, queued,
-                           VIEW("BUSY the key is locked by a command that writes very many elements; nothing was "
-                                "written. Retry shortly"));
-        }
-    }
-}
-
 void locks_extend(struct shard *shard, struct request *request, uint32_t lease_ms) {
+    request->lock.was_renewed = true;
     timers_schedule(&shard->timers, &request->deadline.timer, instant_after_ms(shard_now(shard), lease_ms));
-    locks_attend_queue(shard, request);
+}
+
+/* A lock that lingers has a time limit of its own. */
+static bool belongs_to_transaction(const struct request *request) {
+    return request->state == REQUEST_LOCKED && request->origin.kind != ORIGIN_NOBODY;
+}
+
+bool locks_renew(struct shard *shard, struct view ids, uint32_t lease_ms) {
+    struct reader reader = reader_of(ids);
+    bool has_all = true;
+    while (reader_left(&reader) > 0 && !reader.failed) {
+        struct request *request = request_find(shard, read_varint(&reader));
+        bool is_locked = request != NULL && belongs_to_transaction(request);
+        if (is_locked) {
+            request->lock.was_renewed |= lease_ms > SLOW_COMMIT_DEADLINES * shard->options.deadline_ms;
+            timers_schedule(&shard->timers, &request->deadline.timer, instant_after_ms(shard_now(shard), lease_ms));
+        }
+        has_all = has_all && is_locked && !locks_is_broken(shard, request);
+    }
+    return has_all && !reader.failed;
+}
+
+bool locks_outlast_deadline(struct shard *shard, struct request *request) {
+    if (!belongs_to_transaction(request)) {
+        return false;
+    }
+    struct instant end = instant_after_ms(request->lock.since, request->operation.lock.lease_ms);
+    if (end.ns > shard_now(shard).ns) {
+        timers_schedule(&shard->timers, &request->deadline.timer, end);
+    } else {
+        /* If a SETTLE was lost, the transaction notices that only now, and then sends the delta. */
+        locks_linger(shard, request);
+    }
+    return true;
 }
 
 /* ---- ending ---- */

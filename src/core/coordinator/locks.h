@@ -18,6 +18,8 @@
 
 /* Roughly the memory that a locked key needs besides its object. */
 enum { LOCK_OVERHEAD_BYTES = 2048 };
+/* The lease of a short transaction whose commit is slow. Its locks do not count as long. */
+enum { SLOW_COMMIT_DEADLINES = 2 };
 
 /* Answers an OPERATION_LOCK whose read has ended with this copy. The request keeps its answer in reply.object. */
 void locks_grant(struct shard *shard, struct request *request, const struct copy *copy);
@@ -27,10 +29,13 @@ struct request *locks_find(const struct shard *shard, uint64_t id, struct view k
 struct request *locks_find_granted(const struct shard *shard, struct view key, struct hybrid_time locked_at);
 /* Ends the key's lock if it was granted with that timestamp. */
 void locks_release_granted(struct shard *shard, struct view key, struct hybrid_time locked_at);
-/* Keeps the lock for `lease_ms` from now. Queued writes that would otherwise time out are answered BUSY. */
+/* Keeps the lock of a long transaction for `lease_ms` from now. */
 void locks_extend(struct shard *shard, struct request *request, uint32_t lease_ms);
-/* For a holder that keeps its key for long. The requests in its queue wait longer, or get BUSY in time. */
-void locks_attend_queue(struct shard *shard, const struct request *holder);
+/* Keeps the locks with these varint ids for `lease_ms` from now. Returns false if one has ended or is broken. */
+bool locks_renew(struct shard *shard, struct view ids, uint32_t lease_ms);
+/* At the deadline of a request. Returns true if it stays, because it is a lock with a longer lease
+ * (transactions/lock_leases.h), or one that now lingers. */
+bool locks_outlast_deadline(struct shard *shard, struct request *request);
 /* The lock ends soon, or when its delta arrives. The request may have failed to write the delta of a SETTLE. */
 void locks_linger(struct shard *shard, struct request *request);
 /* The lock ends without a write here, but its dots may be written from a redo record. */

@@ -96,7 +96,7 @@ static void on_end(struct long_task *task) {
         request->read.failed_tasks =
             (uint8_t)(long_task_lost_snapshot(task) ? request->read.failed_tasks + 1 : LONG_READ_TASKS_MAX);
         request->state = REQUEST_QUEUED;
-        shard->up.still_working(shard, &request->origin);
+        progress_report(shard, &request->origin, PROGRESS_WORK, 0);
         reading->finish(shard, request, NULL);
         return;
     }
@@ -145,8 +145,8 @@ void long_read_on_deadline(struct shard *shard, struct request *request) {
     } else if (task->last_turn.ns == 0 && long_read_is_abandoned(&request->origin)) {
         reading->finish(shard, request, &(struct result){.outcome = OUTCOME_BUSY});
     } else {
-        request->begun = now;
-        shard->up.still_working(shard, &request->origin);
+        request_set_deadline(shard, request, request->operation.deadline_ms, 0);
+        progress_report(shard, &request->origin, PROGRESS_WORK, 0);
         timers_schedule(&shard->timers, &request->deadline.timer,
                         instant_after_ms(now, 1 + deadline_ms / NOTICES_PER_DEADLINE));
     }

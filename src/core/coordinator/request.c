@@ -21,25 +21,16 @@ uint32_t request_left_ms(const struct shard *shard, const struct request *reques
     return spent_ms < limit_ms ? limit_ms - (uint32_t)spent_ms : limit_ms == 0 ? 0 : 1;
 }
 
-/* The time so far counts towards the operation's limit (coordinator/rerouting.h). That limit is not meant for a blocked
- * client, and could not be computed from the rest of a longer deadline. */
 struct operation request_remaining_operation(const struct shard *shard, const struct request *request) {
     struct operation operation = request->operation;
-    if (operation.first_try.ns == 0 && !operation_is(&operation, TRAIT_SLEEPS) &&
-        operation.deadline_ms <= shard->options.deadline_ms) {
-        operation.first_try = request->begun;
-    }
+    deadline_keep_end(shard, &operation, request->begun);
     operation.deadline_ms = request_left_ms(shard, request, operation.deadline_ms);
     operation.stamp_ms = request_left_ms(shard, request, operation.stamp_ms);
     return operation;
 }
 
-/* The deadline of a commit or of a table's write is several usual ones already, so it is not multiplied again. */
-uint64_t request_limit_ms(const struct shard *shard, const struct request *request) {
-    const uint64_t deadline_ms = request->operation.deadline_ms;
-    const uint64_t usual_ms = min_u64(shard->options.deadline_ms, deadline_ms);
-    return deadline_ms - usual_ms + (usual_ms + request->write.task_ms) * DEADLINES_MOST +
-           progress_pace_ms(request->bytes.size);
+struct instant request_ends_at(const struct shard *shard, const struct request *request) {
+    return deadline_end(shard, &request->operation, request->begun);
 }
 
 struct wall_time request_wall(const struct shard *shard, const struct request *request) {
@@ -53,7 +44,12 @@ void request_set_ring(struct request *request, struct ring *ring) {
     ring_free(before);
 }
 
+/* The time since the request began has gone to work, its own or that of others. */
 void request_set_deadline(struct shard *shard, struct request *request, uint32_t deadline_ms, uint32_t version_ms) {
+    if (request->operation.first_try.ns != 0 && request->begun.ns != 0) {
+        deadline_add_work(shard, &request->operation, request->begun,
+                          (shard_now(shard).ns - request->begun.ns) / NS_PER_MS);
+    }
     request->begun = shard_now(shard);
     request->version_until = instant_after_ms(request->begun, version_ms != 0 ? version_ms : deadline_ms);
     timers_schedule(&shard->timers, &request->deadline.timer, instant_after_ms(request->begun, deadline_ms));
@@ -71,8 +67,16 @@ static bool writes_unlocked(const struct request *request) {
     return !operation_is_read(&request->operation) && !request_reads_before_writing(request);
 }
 
-bool request_may_meet_unlocked_write(const struct shard *shard, const struct request *request) {
-    return *unlocked_writes_near(shard, request) > 0;
+bool request_meets_unlocked_write(const struct shard *shard, const struct request *request) {
+    if (*unlocked_writes_near(shard, request) == 0) {
+        return false;
+    }
+    LIST_FOR_EACH (const struct request, other, in_partition, requests_of_partition(shard, request->partition)) {
+        if (request_is_writing(other) && view_equal(other->operation.key, request->operation.key)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static uint32_t *cache_writes_near(const struct shard *shard, struct view key) {
@@ -80,10 +84,11 @@ static uint32_t *cache_writes_near(const struct shard *shard, struct view key) {
 }
 
 bool request_is_setting(const struct shard *shard, struct view key) {
-    const struct list *active = &shard->coordinator->active;
-    const struct list_node *node = *cache_writes_near(shard, key) > 0 ? list_first(active) : NULL;
-    for (; node != NULL; node = list_next(active, node)) {
-        const struct request *request = CONTAINER_OF(node, struct request, active);
+    if (*cache_writes_near(shard, key) == 0) {
+        return false;
+    }
+    const struct list *requests = requests_of_partition(shard, ring_partition_of_key(shard->ring, key));
+    LIST_FOR_EACH (const struct request, request, in_partition, requests) {
         if (request->write.is_sent && writes_unlocked(request) && view_equal(request->operation.key, key)) {
             return true;
         }
@@ -120,6 +125,7 @@ struct request *request_new(struct shard *shard, const struct operation *operati
     load_began(shard, request->bytes.size);
     map_insert(&coordinator->requests, &request->node, request->id);
     list_push_back(&coordinator->active, &request->active);
+    list_push_back(requests_of_partition(shard, partition), &request->in_partition);
     request_set_deadline(shard, request, operation->deadline_ms, operation->stamp_ms);
     return request;
 }
@@ -137,6 +143,7 @@ void request_free(struct shard *shard, struct request *request) {
     }
     map_remove(&coordinator->requests, &request->node);
     list_remove(&request->active);
+    list_remove(&request->in_partition);
     list_remove_if_linked(&request->waiting);
     list_remove_if_linked(&request->agreement.waiter.link);
     if (request->agreement.result.size > 0) {

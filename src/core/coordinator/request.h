@@ -126,7 +126,8 @@ struct request_lock {
     bool may_be_in_record;     /* a redo record may have a delta with the version that it was granted with */
     bool is_merged;            /* this node's copy has the transaction's delta */
     uint64_t visit;            /* the last commit step that has named it */
-    bool was_renewed;          /* long_locks.h */
+    bool awaits_unlocked_write; /* LOCKING */
+    bool was_renewed;           /* for a long transaction (locks.h) */
 };
 
 /* What a request knows about the evictions of its key (lifetimes.h). */
@@ -172,8 +173,9 @@ struct request_agreement {
 };
 
 struct request {
-    struct map_node node;     /* in coordinator.requests */
-    struct list_node active;  /* in coordinator.active or coordinator.locked */
+    struct map_node node;    /* in coordinator.requests */
+    struct list_node active; /* in coordinator.active or coordinator.locked */
+    struct list_node in_partition;
     struct list_node waiting; /* in one list of waiting requests, or among a leader's followers */
     struct alarm deadline;
     struct alarm hedge;
@@ -215,8 +217,13 @@ struct request *request_new(struct shard *shard, const struct operation *operati
 void request_free(struct shard *shard, struct request *request);
 /* NULL if the request has ended. */
 struct request *request_find(const struct shard *shard, uint64_t id);
-/* False if no request is writing its key without the key's lock, as a sloppy GRAMME.PUT does. */
-bool request_may_meet_unlocked_write(const struct shard *shard, const struct request *request);
+/* Linked by `in_partition`, in their order of arrival. */
+static inline struct list *requests_of_partition(const struct shard *shard, struct partition partition) {
+    return &shard->coordinator->by_partition[partition.value];
+}
+
+/* Whether another request is writing its key without the key's lock, as a sloppy GRAMME.PUT does. */
+bool request_meets_unlocked_write(const struct shard *shard, const struct request *request);
 /* Whether such a write of a cache's key is in progress. */
 bool request_is_setting(const struct shard *shard, struct view key);
 /* Restarts the request's time, with these limits. `version_ms` 0: until the deadline. */
@@ -227,8 +234,8 @@ void request_schedule_progress_check(struct shard *shard, struct request *reques
 uint32_t request_left_ms(const struct shard *shard, const struct request *request, uint32_t limit_ms);
 /* The request's operation with the rest of its time, for the request or relay that takes it over. */
 struct operation request_remaining_operation(const struct shard *shard, const struct request *request);
-/* How long the request may take in all, however much progress it makes (links/progress.h). */
-uint64_t request_limit_ms(const struct shard *shard, const struct request *request);
+/* When the request ends, however much progress it makes (shared/deadline.h). */
+struct instant request_ends_at(const struct shard *shard, const struct request *request);
 /* Makes the request use the replicas of another ring. */
 void request_set_ring(struct request *request, struct ring *ring);
 

@@ -1,7 +1,6 @@
 #include "coordinator/transfer_steps.h"
 
 #include "coordinator/locks.h"
-#include "coordinator/long_locks.h"
 #include "coordinator/merge_write.h"
 #include "coordinator/tree_search.h"
 #include "replica/collections/staging.h"
@@ -86,9 +85,8 @@ static bool serve_slice(struct shard *shard, struct view key, const struct slice
         ret_result->outcome = OUTCOME_DONE;
         locks_extend(shard, lock, slice->lease_ms);
     } else if (status == STORAGE_ERROR) {
-        *ret_result =
-            (struct result){.outcome = OUTCOME_REFUSED,
-                            .detail = VIEW("IOERR a node cannot read its copy of a key; nothing was written")};
+        *ret_result = result_refused(REASON_STORE_FAILED,
+                                     VIEW("IOERR a node cannot read its copy of a key; nothing was written"));
     } else {
         *ret_result = (struct result){.outcome = OUTCOME_UNCHANGED};
     }
@@ -105,7 +103,7 @@ bool transfer_steps_answer(struct shard *shard, const struct operation *operatio
         bool is_served = true;
         if (step.kind == TRANSFER_RENEW) {
             result.outcome =
-                long_locks_renew(shard, step.renew.locks, step.renew.lease_ms) ? OUTCOME_DONE : OUTCOME_UNCHANGED;
+                locks_renew(shard, step.renew.locks, step.renew.lease_ms) ? OUTCOME_DONE : OUTCOME_UNCHANGED;
         } else if (step.kind == TRANSFER_SLICE) {
             is_served = serve_slice(shard, operation->key, &step.slice, &result);
         } else if (step.kind == TRANSFER_FIND) {

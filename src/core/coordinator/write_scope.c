@@ -4,7 +4,6 @@
 #include "coordinator/no_ops.h"
 #include "coordinator/region_choice.h"
 #include "coordinator/request.h"
-#include "coordinator/rerouting.h"
 #include "links/lane.h"
 #include "links/progress.h"
 #include "regions/shipping.h"
@@ -19,6 +18,8 @@ struct scoped_reply {
     bool has_written;
     bool is_logged;
     uint64_t judged_at_ms;
+    struct instant deadline; /* unless a region is replacing a replica that has failed */
+    struct instant end;
     struct write_receipts receipts;
     struct request_reply reply;
 };
@@ -61,25 +62,35 @@ static uint32_t copies_needed(const struct shard *shard, struct region region, s
     return replicas > 0 && replicas < write_quorum ? replicas : write_quorum;
 }
 
-bool write_scope_is_unreachable(const struct shard *shard, const struct operation *operation) {
-    if (!write_scope_is_all_regions(shard, operation)) {
-        return false;
-    }
-    const struct partition partition = ring_partition_of_key(shard->ring, operation->key);
+enum remote_replicas { REPLICAS_ALL_REACHABLE, REPLICAS_SUFFICE, REPLICAS_TOO_FEW };
+
+/* The worst state of any other region. */
+static enum remote_replicas judge_replicas(const struct shard *shard, struct partition partition,
+                                           uint32_t write_quorum) {
+    enum remote_replicas state = REPLICAS_ALL_REACHABLE;
     for (struct region region = {0}; region.value < ring_region_count(shard->ring); region.value++) {
         const struct region_replicas replicas = ring_region_replicas(shard->ring, region, partition);
+        const uint32_t needed = copies_needed(shard, region, partition, write_quorum);
         uint32_t reachable = 0;
         for (uint32_t i = 0; i < replicas.current; i++) {
             reachable += peer_is_alive(shard, replicas.members[i]) ? 1 : 0;
         }
-        if (reachable < copies_needed(shard, region, partition, write_quorum_of(shard, operation))) {
-            return true;
+        if (reachable < needed) {
+            return REPLICAS_TOO_FEW;
         }
+        state = needed > 0 && reachable < replicas.current ? REPLICAS_SUFFICE : state;
     }
-    return false;
+    return state;
 }
 
-uint32_t write_scope_delay_ms(const struct shard *shard, const struct operation *operation) {
+bool write_scope_is_unreachable(const struct shard *shard, const struct operation *operation) {
+    return write_scope_is_all_regions(shard, operation) &&
+           judge_replicas(shard, ring_partition_of_key(shard->ring, operation->key),
+                          write_quorum_of(shard, operation)) == REPLICAS_TOO_FEW;
+}
+
+/* How much longer the write is expected to take because of its scope. */
+static uint32_t scope_delay_ms(const struct shard *shard, const struct operation *operation) {
     uint8_t regions = write_scope_is_all_regions(shard, operation) ? ring_region_count(shard->ring) : 0;
     uint32_t longest_ms = 0;
     for (struct region region = {0}; region.value < regions; region.value++) {
@@ -87,6 +98,12 @@ uint32_t write_scope_delay_ms(const struct shard *shard, const struct operation 
         longest_ms = ms > longest_ms ? ms : longest_ms;
     }
     return longest_ms;
+}
+
+uint32_t write_scope_distance_ms(const struct shard *shard, const struct operation *operation, struct region region,
+                                 struct partition partition) {
+    return deadline_distance_ms(shard,
+                                region_round_trip_ms(shard, region, partition) + scope_delay_ms(shard, operation));
 }
 
 /* ---- held replies ---- */
@@ -128,32 +145,20 @@ static bool ship_copy(struct shard *shard, const struct request *request, struct
     return status == STORAGE_FOUND;
 }
 
-/* The reply to a pop must reach a node that has forwarded it before that node gives up. */
+/* The reply to a pop must reach a node that has forwarded it before that node gives up. Any other
+ * reply waits long enough to see whether a replica has fallen silent. */
 static uint64_t hold_limit_ms(const struct shard *shard, const struct request *request, bool is_pop) {
     const struct operation *operation = &request->operation;
-    const uint32_t deadline_ms =
-        operation->kind == OPERATION_MERGE ? operation->deadline_ms : shard->options.deadline_ms;
-    return write_scope_delay_ms(shard, operation) + (is_pop
-                                                         ? request_left_ms(shard, request, operation->deadline_ms) / 2
-                                                         : progress_pace_ms(request->bytes.size) + deadline_ms);
+    const uint64_t deadline_ms = max_u64(
+        operation->kind == OPERATION_MERGE ? operation->deadline_ms : shard->options.deadline_ms, 2 * SILENCE_MS);
+    return scope_delay_ms(shard, operation) + (is_pop ? request_left_ms(shard, request, operation->deadline_ms) / 2
+                                                      : progress_pace_ms(request->bytes.size) + deadline_ms);
 }
 
-/* The wait for receipts is part of the request, and so of its time limit. A forwarded request has only the rest of its
- * deadline, so the node that forwarded it keeps the limit. */
-struct instant write_scope_limit(const struct shard *shard, const struct request *request) {
-    uint64_t limit_ns = request->write.task_ms == 0 ? rerouting_end(shard, &request->operation).ns : UINT64_MAX;
-    if (request->origin.kind != ORIGIN_MESSAGE) {
-        limit_ns = min_u64(limit_ns, instant_after_ms(request->begun, request_limit_ms(shard, request)).ns);
-    }
-    const struct instant first_try =
-        request->operation.first_try.ns != 0 ? request->operation.first_try : request->begun;
-    return (struct instant){
-        max_u64(limit_ns, instant_after_ms(first_try, shard->options.deadline_ms + DISTANCE_LIMIT_MIN_MS).ns)};
-}
-
-static struct instant end_of_hold(const struct shard *shard, const struct request *request, bool is_pop) {
-    return (struct instant){min_u64(instant_after_ms(shard_now(shard), hold_limit_ms(shard, request, is_pop)).ns,
-                                    write_scope_limit(shard, request).ns)};
+/* The sender of a forwarded request hears of the wait before its own deadline. */
+static void schedule_next_look(struct shard *shard, struct scoped_reply *held) {
+    const uint64_t next_ns = instant_after_ms(shard_now(shard), 1 + shard->options.deadline_ms / 4).ns;
+    timers_schedule(&shard->timers, &held->alarm.timer, (struct instant){min_u64(next_ns, held->end.ns)});
 }
 
 void write_scope_hold(struct shard *shard, const struct request *request, const struct result *result) {
@@ -173,10 +178,16 @@ void write_scope_hold(struct shard *shard, const struct request *request, const 
                   blob_copy(&shard->blobs, result->context)},
     };
     const bool expects_receipts = key_filter_is_empty(result->no_ops) || ship_copy(shard, request, &held->receipts);
-    const struct instant end = expects_receipts ? end_of_hold(shard, request, held->is_pop) : shard_now(shard);
+    held->deadline = instant_after_ms(shard_now(shard), hold_limit_ms(shard, request, held->is_pop));
+    struct operation timed = *operation;
+    (void)deadline_add_distance(shard, &timed, request->begun, held->deadline);
+    held->end = expects_receipts ? deadline_end(shard, &timed, request->begun) : shard_now(shard);
+    if (held->is_pop) {
+        held->end.ns = min_u64(held->end.ns, held->deadline.ns);
+    }
     load_began(shard, held->reply.object.size);
     map_insert(&shard->scoped_replies->by_put, &held->node, held->receipts.put >> WIRE_ID_SHIFT);
-    timers_schedule(&shard->timers, &held->alarm.timer, end);
+    schedule_next_look(shard, held);
     answer_soon_if_decided(shard, held);
 }
 
@@ -197,6 +208,13 @@ void write_scope_on_receipt(struct shard *shard, uint64_t put, struct region reg
 static void on_alarm(struct shard *shard, struct alarm *alarm) {
     struct scoped_reply *held = CONTAINER_OF(alarm, struct scoped_reply, alarm);
     struct request_reply *reply = &held->reply;
+    if (judge(shard, held) == QUORUM_PENDING && shard_now(shard).ns < held->end.ns &&
+        (shard_now(shard).ns < held->deadline.ns ||
+         judge_replicas(shard, held->partition, held->write_quorum) == REPLICAS_SUFFICE)) {
+        progress_report(shard, &held->origin, PROGRESS_WAITING, 0);
+        schedule_next_look(shard, held);
+        return;
+    }
     map_remove(&shard->scoped_replies->by_put, &held->node);
     load_ended(shard, reply->object.size);
     if (held->is_pop || judge(shard, held) == QUORUM_SUCCEEDED) {

@@ -4,7 +4,10 @@
  * round trip. Only its reply is held:
  *
  *      local quorum --> held --a receipt with W copies from every region--> the reply
- *                         +----a receipt with fewer copies, or the deadline--> INDOUBT
+ *                         +----a receipt with fewer copies, or no more time--> INDOUBT
+ *
+ * The reply waits for one deadline. But if a replica has failed and its region still has W, the write is shipped again
+ * to another one, so the reply waits until the request's end (shared/deadline.h).
  *
  * A pop gets its reply in either case. Its item has certainly left this region's copy, so an error would lose it. */
 #ifndef GRAMME_CORE_COORDINATOR_WRITE_SCOPE_H
@@ -37,14 +40,13 @@ void write_scope_release(struct shard *shard);
 bool write_scope_is_all_regions(const struct shard *shard, const struct operation *operation);
 /* Whether the write must wait for a region in which fewer than W of the key's replicas are reachable. */
 bool write_scope_is_unreachable(const struct shard *shard, const struct operation *operation);
-/* How much longer the write is expected to take because of its scope. */
-uint32_t write_scope_delay_ms(const struct shard *shard, const struct operation *operation);
+/* The round trips between regions that a try in `region` takes, including those for its scope. */
+uint32_t write_scope_distance_ms(const struct shard *shard, const struct operation *operation, struct region region,
+                                 struct partition partition);
 
 /* Takes the result of a request that has succeeded locally, and answers in a later step. For a no-op (no_ops.h), it
  * ships the key's copy first. */
 void write_scope_hold(struct shard *shard, const struct request *request, const struct result *result);
 void write_scope_on_receipt(struct shard *shard, uint64_t put, struct region region, uint32_t copies);
-/* When the request stops waiting for further copies of its write, at the latest. */
-struct instant write_scope_limit(const struct shard *shard, const struct request *request);
 
 #endif

@@ -1,5 +1,6 @@
 #include "links/progress.h"
 
+#include "base/numbers.h"
 #include "links/lane.h"
 #include "shared/shard_state.h"
 #include "wire/moving_message.h"
@@ -70,6 +71,24 @@ void progress_peer_sent_part(const struct shard *shard, struct peer *peer, bool 
 
 bool progress_peer_is_sending(const struct shard *shard, const struct peer *peer, uint64_t patience_ms) {
     return peer->partly_received.ns != 0 && !shard_has_elapsed(shard, peer->partly_received, patience_ms);
+}
+
+void progress_report(struct shard *shard, const struct origin *origin, enum progress_kind kind, uint32_t extra_ms) {
+    struct buffer *output = origin->kind == ORIGIN_MESSAGE ? source_output(shard, &origin->source, 0) : NULL;
+    if (output != NULL) {
+        message_encode_progress(output, &(struct message_progress){origin->token, extra_ms, kind == PROGRESS_WORK});
+    }
+}
+
+uint32_t progress_cluster_deadline_ms(const struct shard *shard, uint32_t deadline_ms) {
+    enum { ROUND_TRIPS = 4 };
+    uint64_t longest_ns = 0;
+    for (struct member_index member = {0}; member.value < ring_member_count(shard->ring); member.value++) {
+        if (!ring_is_local(shard->ring, member) && peer_is_alive(shard, member)) {
+            longest_ns = max_u64(longest_ns, peer_round_trip_ns(shard, member));
+        }
+    }
+    return deadline_ms + deadline_distance_ms(shard, ROUND_TRIPS * longest_ns / NS_PER_MS);
 }
 
 void progress_tick(struct shard *shard) {

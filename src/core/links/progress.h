@@ -1,44 +1,23 @@
-/* Progress: whether what a request waits for is still moving.
+/* Whether what a request waits for still makes progress, which lets it outlive its deadline (shared/deadline.h):
  *
- * A deadline is for what stands still: a request that too few have answered ends when nothing that it waits for has
- * moved for a whole deadline. What moves:
+ *      this thread        has come back from a pause, and will now read what was answered meanwhile
+ *      this node's disk   has made a write durable that a request waited for, or returned a record
+ *      another replica    has stored or read something for a coordinator here, sent a piece of a long message, taken
+ *                         bytes off a link that has more, or reported that its own disk makes progress
  *
- *      the request        began, or had its turn (coordinator/request.h)
- *      this thread        came back from a pause, and will now read what was answered meanwhile
- *      this node's disk   made a write durable for which somebody had waited, or gave a record that was asked for
- *      another owner      stored or read what a coordinator here had asked of it, sent a piece of a long message, or
- * took bytes off a link that is not empty yet, or said that its disk moves: it does where answers have waited for that
- * for a while
- *
- * A queue that moves and a saturated shard count too (coordinator/moving_queues.h, links/speed.h).
- *
- * Large records show nothing before they are over: so everybody has a millisecond more for each PROGRESS_PACE_BYTES of
- * them that are under way. Writes become durable in the order in which they were made, on each disk: what moves before
- * a request brings it nearer to its end.
- *
- * So a request is answered as soon as its outcome is certain; at its deadline, where those who should answer are gone
- * or a disk hangs; and whatever happens after DEADLINES_MOST deadlines, and what its bytes may take. Waiting for a turn
- * may take as long again, and ends with BUSY. A request that needs another region may take DISTANCE_LIMIT_MIN_MS and
- * one deadline, if that is longer.
- *
- * Nobody else is told of a longer deadline: a coordinator that was asked by another node stamps nothing after the time
- * that it was given (routing/router.h), however much moves. */
+ * Each disk makes writes durable in their order, so progress ahead of a request brings that request nearer too. */
 #ifndef GRAMME_CORE_LINKS_PROGRESS_H
 #define GRAMME_CORE_LINKS_PROGRESS_H
 
-#include "base/identity.h"
+#include "shared/deadline.h"
+#include "shared/origin.h"
 
 struct shard;
 struct peer;
 
 enum {
-    PROGRESS_PACE_BYTES = 4 * 1024, /* a millisecond: what a disk and a path between nodes do at least */
-    PROGRESS_LOOK_MS = 50,          /* past its deadline a request is looked at so often */
-    PROGRESS_TELL_MS = 200,         /* answers have waited for the disk so long: others are told that it moves */
-    DEADLINES_MOST = 8,
-    /* The limit of a request leaves at least this much for round trips to other regions, so that a short deadline does
-     * not make a distant region unusable. It covers the two round trips of a forwarded write to all regions. */
-    DISTANCE_LIMIT_MIN_MS = 2000,
+    PROGRESS_LOOK_MS = 50,  /* past its deadline a request is looked at so often */
+    PROGRESS_TELL_MS = 200, /* answers have waited for the disk so long: others are told that it moves */
 };
 
 struct progress {
@@ -49,11 +28,6 @@ struct progress {
     struct instant owes;   /* since when somebody has waited without a pause */
     struct instant back;   /* this thread had not run for a while: answers lie in its sockets, unread */
 };
-
-/* What that many bytes may take. */
-static inline uint64_t progress_pace_ms(size_t bytes) {
-    return bytes / PROGRESS_PACE_BYTES;
-}
 
 /* One more answer waits for the disk. */
 void progress_answer_owed(struct shard *shard);
@@ -82,6 +56,11 @@ bool progress_peer_moves(const struct shard *shard, const struct peer *peer, uin
 void progress_peer_sent_part(const struct shard *shard, struct peer *peer, bool has_several_frames);
 /* Whether that has happened in the last `patience_ms`, so that the peer's answers may be waiting behind a message. */
 bool progress_peer_is_sending(const struct shard *shard, const struct peer *peer, uint64_t patience_ms);
+
+/* Asks the sender of an operation to wait for another deadline, plus `extra_ms`. Does nothing for other origins. */
+void progress_report(struct shard *shard, const struct origin *origin, enum progress_kind kind, uint32_t extra_ms);
+/* The deadline of a change that takes a few round trips to all members, including those of other regions. */
+uint32_t progress_cluster_deadline_ms(const struct shard *shard, uint32_t deadline_ms);
 
 /* Call these before and after lanes_heartbeat(). The second sends MOVING while progress_is_news(). */
 void progress_tick(struct shard *shard);

@@ -10,9 +10,6 @@
 struct link;
 struct shard;
 
-/* A saturated coordinator may take so many deadlines. */
-enum { SATURATED_DEADLINES = 3 };
-
 /* Apart from `unit_ns`, these are totals that never fall. */
 struct cpu_times {
     uint64_t thread_ns;

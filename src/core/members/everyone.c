@@ -1,6 +1,7 @@
 #include "members/everyone.h"
 
 #include "links/lane.h"
+#include "links/progress.h"
 #include "members/absence.h"
 #include "members/cluster_version.h"
 #include "members/flush.h"
@@ -71,12 +72,16 @@ bool everyone_begin(struct shard *shard, enum attendance attendance, struct inst
     return true;
 }
 
-void everyone_renew(struct shard *shard, struct instant deadline) {
+struct instant everyone_usual_deadline(const struct shard *shard) {
+    return instant_after_ms(shard_now(shard), progress_cluster_deadline_ms(shard, shard->options.deadline_ms));
+}
+
+void everyone_renew(struct shard *shard) {
     struct everyone *everyone = shard->everyone;
     everyone->attempt = shard->next_request++;
-    everyone->ends = deadline;
-    timers_schedule(&shard->timers, &everyone->deadline.timer, deadline);
-    shard->up.still_working(shard, &everyone->origin);
+    everyone->ends = everyone_usual_deadline(shard);
+    timers_schedule(&shard->timers, &everyone->deadline.timer, everyone->ends);
+    progress_report(shard, &everyone->origin, PROGRESS_WORK, 0);
 }
 
 void everyone_finish(struct shard *shard, enum outcome outcome, const char *detail) {

@@ -82,8 +82,10 @@ static inline bool everyone_is_busy(const struct everyone *everyone) {
 bool everyone_begin(struct shard *shard, enum attendance attendance, struct instant deadline,
                     const struct origin *origin);
 void everyone_ask(struct shard *shard, enum question question, struct hybrid_time time, struct view payload);
-/* Gives the change more time, and lets it ask a question again. */
-void everyone_renew(struct shard *shard, struct instant deadline);
+/* When a change that begins now fails, unless a client has given it a deadline. */
+struct instant everyone_usual_deadline(const struct shard *shard);
+/* Gives the change such a deadline, and lets it ask a question again. */
+void everyone_renew(struct shard *shard);
 void everyone_finish(struct shard *shard, enum outcome outcome, const char *detail);
 /* A shard has done what a question asked of it. */
 void everyone_answer(struct shard *shard, enum question question, uint64_t id, struct hybrid_time time);

@@ -52,7 +52,7 @@ const char *keyspace_switch_problem(const struct shard *shard, struct view prefi
 
 static void begin_asking(struct shard *shard) {
     shard->keyspace_switch->is_asking = true;
-    everyone_renew(shard, instant_after_ms(shard_now(shard), shard->options.deadline_ms));
+    everyone_renew(shard);
 }
 
 static void publish(struct shard *shard, const struct keyspace_table *table) {
@@ -163,8 +163,7 @@ static void resume(struct shard *shard) {
     const struct keyspace_switch *state = shard->keyspace_switch;
     const struct keyspace_table *present = shard->options.keyspaces;
     const struct origin nobody = {.kind = ORIGIN_NOBODY};
-    if (!everyone_begin(shard, ATTENDANCE_ALL, instant_after_ms(shard_now(shard), shard->options.deadline_ms),
-                        &nobody)) {
+    if (!everyone_begin(shard, ATTENDANCE_ALL, everyone_usual_deadline(shard), &nobody)) {
         return;
     }
     const bool remembers_goal = state->final_table != NULL && state->final_table->version == present->version &&

@@ -162,7 +162,7 @@ bool keyspaces_on_stored(struct shard *shard) {
         return false;
     }
     keyspaces->is_confirming = false;
-    everyone_renew(shard, instant_after_ms(shard_now(shard), shard->options.deadline_ms));
+    everyone_renew(shard);
     publish_next(shard);
     return true;
 }
@@ -179,7 +179,7 @@ void keyspaces_await(struct shard *shard, uint64_t id, uint64_t version) {
 }
 
 void keyspaces_on_awaited(struct shard *shard) {
-    everyone_renew(shard, instant_after_ms(shard_now(shard), shard->options.deadline_ms));
+    everyone_renew(shard);
     send_table(shard, shard->keyspaces->next);
 }
 
@@ -307,8 +307,7 @@ static void adapt_default_quorums(struct shard *shard) {
     const struct origin nobody = {.kind = ORIGIN_NOBODY};
     if (!shard_is_first(shard) || shard->everyone->attempt != 0 || shard->is_leaving || keyspaces_fit_ring(shard) ||
         !member_index_equal(keyspaces_leader(shard), shard->self) ||
-        !everyone_begin(shard, ATTENDANCE_ALL, instant_after_ms(shard_now(shard), shard->options.deadline_ms),
-                        &nobody)) {
+        !everyone_begin(shard, ATTENDANCE_ALL, everyone_usual_deadline(shard), &nobody)) {
         return;
     }
     struct keyspace_table table = *shard->options.keyspaces;

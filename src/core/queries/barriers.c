@@ -7,7 +7,7 @@
 #include "shared/shard_state.h"
 
 /* A leader with a hung disk can keep a question for a request's whole time, of which the listing needs a part. */
-enum { BARRIER_DEADLINES = DEADLINES_MOST / 2, PAUSE_MS = 10 };
+enum { BARRIER_DEADLINES = DEADLINES_MAX / 2, PAUSE_MS = 10 };
 
 struct barrier {
     struct origin origin;

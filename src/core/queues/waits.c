@@ -1,5 +1,6 @@
 #include "queues/waits.h"
 
+#include "base/numbers.h"
 #include "queues/woken_clients.h"
 #include "types/type_call.h"
 #include "shared/shard_state.h"
@@ -12,7 +13,7 @@ enum { QUESTION_OF_READERS = 0 };
 struct crowd {
     struct map_node node;
     struct blob key;
-    struct list waits;
+    struct timers waits;    /* a heap, by the time at which each client first blocked */
     struct list_node woken; /* in waits.woken while its clients are being woken */
     uint32_t owed;          /* so many of them are still to be woken */
     uint32_t mover_count;
@@ -26,12 +27,12 @@ enum wait_state {
 
 struct wait {
     enum wait_state state;
-    struct list_node link;
+    struct timer place;   /* in its crowd */
+    struct map_node node; /* in waits.by_client */
     struct crowd *crowd;
     struct alarm alarm;
     struct origin origin;
     int64_t waiter;
-    struct instant since; /* when its client first blocked */
     bool is_for_move;
     bool goes_first;  /* woken_clients.h */
     bool keeps_place; /* while it is renewed */
@@ -41,13 +42,19 @@ static alarm_handler on_alarm;
 
 void waits_init(struct shard *shard) {
     map_init(&shard->waits->crowds, 64);
+    map_init(&shard->waits->by_client, 64);
     list_init(&shard->waits->woken);
     pool_init(&shard->waits->crowd_pool, sizeof(struct crowd), 32);
     pool_init(&shard->waits->wait_pool, sizeof(struct wait), 64);
 }
 
 void waits_release(struct shard *shard) {
+    struct map_cursor cursor = {0};
+    for (struct map_node *node; (node = map_each(&shard->waits->crowds, &cursor)) != NULL;) {
+        timers_release(&CONTAINER_OF(node, struct crowd, node)->waits);
+    }
     map_release(&shard->waits->crowds);
+    map_release(&shard->waits->by_client);
     pool_release(&shard->waits->crowd_pool);
     pool_release(&shard->waits->wait_pool);
 }
@@ -81,7 +88,8 @@ bool waits_has_mover(const struct shard *shard, struct view key) {
 }
 
 static void forget_if_empty(struct shard *shard, struct crowd *crowd) {
-    if (list_empty(&crowd->waits) && !list_node_linked(&crowd->woken)) {
+    if (crowd->waits.size == 0 && !list_node_linked(&crowd->woken)) {
+        timers_release(&crowd->waits);
         map_remove(&shard->waits->crowds, &crowd->node);
         blob_give(&shard->blobs, &crowd->key);
         pool_give(&shard->waits->crowd_pool, crowd);
@@ -91,7 +99,8 @@ static void forget_if_empty(struct shard *shard, struct crowd *crowd) {
 static void free_wait(struct shard *shard, struct wait *wait) {
     struct crowd *crowd = wait->crowd;
     crowd->mover_count -= wait->is_for_move ? 1 : 0;
-    list_remove(&wait->link);
+    timers_cancel(&crowd->waits, &wait->place);
+    map_remove(&shard->waits->by_client, &wait->node);
     timers_cancel(&shard->timers, &wait->alarm.timer);
     pool_give(&shard->waits->wait_pool, wait);
     forget_if_empty(shard, crowd);
@@ -127,11 +136,16 @@ static bool must_await_turn(const struct shard *shard, const struct crowd *crowd
            woken_clients_exist(shard, blob_view(&crowd->key));
 }
 
-/* Whoever waits anew is done with what he asked before. */
-static struct wait *find_earlier(const struct crowd *crowd, const struct wait *than) {
-    const struct list *waits = &crowd->waits;
-    LIST_FOR_EACH (struct wait, wait, link, waits) {
-        if (wait != than && wait->waiter == than->waiter && wait->origin.source.lane == than->origin.source.lane) {
+static uint64_t hash_of_client(struct view key, int64_t waiter) {
+    return hash64(key, (uint64_t)waiter);
+}
+
+/* A client that asks again is done with what it asked before. */
+static struct wait *find_earlier(const struct shard *shard, const struct wait *than) {
+    const uint64_t hash = hash_of_client(blob_view(&than->crowd->key), than->waiter);
+    MAP_FOR_EACH_MATCH (struct wait, wait, node, &shard->waits->by_client, hash) {
+        if (wait != than && wait->crowd == than->crowd && wait->waiter == than->waiter &&
+            wait->origin.source.lane == than->origin.source.lane) {
             return wait;
         }
     }
@@ -139,21 +153,11 @@ static struct wait *find_earlier(const struct crowd *crowd, const struct wait *t
 }
 
 /* A client that asks again keeps its place before those that blocked after it. */
-static void take_place(const struct shard *shard, struct wait *wait, uint32_t waited_ms) {
-    struct list *waits = &wait->crowd->waits;
-    struct list_node *before = NULL;
-    const uint64_t waited_ns = waited_ms * NS_PER_MS;
-    wait->since.ns = waited_ns < shard_now(shard).ns ? shard_now(shard).ns - waited_ns : 0;
-    for (struct list_node *node = list_first(waits);
-         node != NULL && CONTAINER_OF(node, struct wait, link)->since.ns <= wait->since.ns;
-         node = list_next(waits, node)) {
-        before = node;
-    }
-    if (before != NULL) {
-        list_insert_after(before, &wait->link);
-    } else {
-        list_push_front(waits, &wait->link);
-    }
+static void take_place(struct shard *shard, struct wait *wait, uint32_t waited_ms) {
+    const uint64_t now_ns = shard_now(shard).ns;
+    timers_schedule(&wait->crowd->waits, &wait->place,
+                    (struct instant){now_ns - min_u64(waited_ms * NS_PER_MS, now_ns)});
+    map_insert(&shard->waits->by_client, &wait->node, hash_of_client(blob_view(&wait->crowd->key), wait->waiter));
 }
 
 bool waits_go_first(const struct shard *shard, const struct operation *operation) {
@@ -174,7 +178,7 @@ void waits_begin(struct shard *shard, const struct operation *operation, const s
         crowd = pool_take(&shard->waits->crowd_pool);
         crowd->key = blob_copy(&shard->blobs, key);
         crowd->question = question;
-        list_init(&crowd->waits);
+        timers_init(&crowd->waits);
         map_insert(&shard->waits->crowds, &crowd->node, hash64(key, 0));
     }
     wait->crowd = crowd;
@@ -188,7 +192,7 @@ void waits_begin(struct shard *shard, const struct operation *operation, const s
     take_place(shard, wait, operation->wait_for_item.waited_ms);
     timers_schedule(&shard->timers, &wait->alarm.timer,
                     instant_after_ms(shard_now(shard), operation->wait_for_item.timeout_ms));
-    struct wait *earlier = find_earlier(crowd, wait);
+    struct wait *earlier = find_earlier(shard, wait);
     if (earlier != NULL) {
         end(shard, earlier, WAIT_OVER);
     }
@@ -199,9 +203,9 @@ static void wake_all_owed(struct shard *shard) {
     struct list_node *node;
     while ((node = list_first(&shard->waits->woken)) != NULL) {
         struct crowd *crowd = CONTAINER_OF(node, struct crowd, woken);
-        if (crowd->owed > 0 && !list_empty(&crowd->waits) && !must_await_turn(shard, crowd)) {
+        if (crowd->owed > 0 && crowd->waits.size > 0 && !must_await_turn(shard, crowd)) {
             crowd->owed--;
-            wake(shard, CONTAINER_OF(list_first(&crowd->waits), struct wait, link));
+            wake(shard, CONTAINER_OF(timers_first(&crowd->waits), struct wait, place));
         } else {
             list_remove(node);
             forget_if_empty(shard, crowd);
@@ -216,11 +220,7 @@ void waits_wake(struct shard *shard, struct view key, uint32_t count) {
     for (struct crowd *crowd = next_crowd(shard, key, NULL); crowd != NULL; crowd = next_crowd(shard, key, crowd)) {
         const bool wakes_all = crowd->question == QUESTION_OF_READERS && count > 0;
         const uint64_t wanted = wakes_all ? UINT32_MAX : (uint64_t)crowd->owed + count;
-        crowd->owed = 0;
-        for (const struct list_node *node = list_first(&crowd->waits); node != NULL && crowd->owed < wanted;
-             node = list_next(&crowd->waits, node)) {
-            crowd->owed++;
-        }
+        crowd->owed = (uint32_t)min_u64(wanted, crowd->waits.size);
         if (!list_node_linked(&crowd->woken)) {
             list_push_back(&shard->waits->woken, &crowd->woken);
         }
@@ -256,12 +256,10 @@ void waits_wake_partition(struct shard *shard, struct partition partition) {
 }
 
 void waits_leave(struct shard *shard, struct view key, int64_t waiter) {
-    for (struct crowd *crowd = next_crowd(shard, key, NULL); crowd != NULL; crowd = next_crowd(shard, key, crowd)) {
-        LIST_FOR_EACH (struct wait, wait, link, &crowd->waits) {
-            if (wait->waiter == waiter && wait->state != WAIT_ASLEEP) {
-                free_wait(shard, wait);
-                return;
-            }
+    MAP_FOR_EACH_MATCH (struct wait, wait, node, &shard->waits->by_client, hash_of_client(key, waiter)) {
+        if (wait->waiter == waiter && wait->state != WAIT_ASLEEP && view_equal(blob_view(&wait->crowd->key), key)) {
+            free_wait(shard, wait);
+            return;
         }
     }
 }

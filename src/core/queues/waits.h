@@ -18,8 +18,9 @@ struct origin;
 struct shard;
 
 struct waits {
-    struct map crowds; /* by hash of key */
-    struct list woken; /* crowds; empty between steps */
+    struct map crowds;    /* by hash of key */
+    struct map by_client; /* the waits, by hash of key and waiter */
+    struct list woken;    /* crowds; empty between steps */
     struct pool crowd_pool;
     struct pool wait_pool;
 };

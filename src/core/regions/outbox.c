@@ -27,7 +27,7 @@ enum {
     PIECES_TIMEOUT_MS_MAX = 60 * 1000,
     SLOWEST_BYTES_PER_MS = 16,
     RETRY_MS = 200,
-    RETRIES_MAX = 16,
+    RESENDS_MAX = 16,
     RESERVE_DIVISOR = 4,
     FETCHING_MAX = 256, /* a header is small, so the window does not limit the elements that it stands for */
 };
@@ -419,7 +419,7 @@ static void take_receipt(struct shard *shard, struct destination *to, struct out
     }
     for (size_t i = 0; i < copies.size && !list_empty(&shipment->entries); i++) {
         struct entry *entry = ITEM_OF(list_take_first(&shipment->entries), struct entry, node);
-        if (copies.data[i] == RECEIPT_RETRY && entry->retries++ < RETRIES_MAX) {
+        if (copies.data[i] == RECEIPT_RETRY && entry->retries++ < RESENDS_MAX) {
             to->outbox.fetching += entry->sync != 0 && entry->retries == 1 ? 1 : 0;
             entry->retry_at = instant_after_ms(shard_now(shard), (uint64_t)RETRY_MS * entry->retries);
             list_push_back(&to->outbox.delayed, &entry->node);

@@ -3,9 +3,10 @@
 #include "coordinator/coordinator.h"
 #include "coordinator/large_reads.h"
 #include "coordinator/large_writes.h"
+#include "coordinator/long_reads.h"
 #include "coordinator/region_choice.h"
 #include "coordinator/request.h"
-#include "coordinator/rerouting.h"
+#include "coordinator/retries.h"
 #include "links/clocks.h"
 #include "routing/confirming.h"
 #include "routing/relay_state.h"
@@ -68,8 +69,11 @@ struct relay *relay_new(struct shard *shard, const struct operation *operation, 
 
 /* A coordinator cannot see the least delay of a link in a message's age, so the sender allows for it. */
 static void relay_allow_for_distance(const struct shard *shard, struct relay *relay, struct region region) {
-    relay->distance_ms = rerouting_distance_ms(shard, &relay->operation, region, relay->partition);
+    relay->distance_ms = write_scope_distance_ms(shard, &relay->operation, region, relay->partition);
     relay->deadline = instant_after_ms(relay->deadline, relay->distance_ms);
+    if (relay->distance_ms > 0) {
+        (void)deadline_add_distance(shard, &relay->operation, relay->began, relay->deadline);
+    }
 }
 
 static bool relay_leaves_region(const struct shard *shard, const struct relay *relay) {
@@ -102,7 +106,7 @@ static void relay_free(struct shard *shard, struct relay *relay) {
 void relay_finish(struct shard *shard, struct relay *relay, const struct result *result) {
     struct origin origin = relay->origin;
     const bool is_dropped = large_reads_intercept(shard, &relay->operation, &origin, result) ||
-                            rerouting_takes(shard, &relay->operation, &origin, result, relay->began);
+                            retries_take(shard, &relay->operation, &origin, result, relay->began);
     relay_free(shard, relay);
     if (!is_dropped) {
         origin_answer(shard, &origin, result);
@@ -217,10 +221,8 @@ void relay_try_here(struct shard *shard, struct relay *relay) {
     }
     struct origin origin = relay->origin;
     struct operation operation = relay->operation;
+    deadline_keep_end(shard, &operation, relay->began);
     operation.deadline_ms = relay_coordinator_deadline_ms(shard, relay);
-    if (relay->tries > 0 && operation.first_try.ns == 0) {
-        operation.first_try = relay->began; /* the earlier tries count towards the limit (coordinator/rerouting.h) */
-    }
     coordinator_begin(shard, &operation, &origin, relay->partition);
     relay_free(shard, relay);
 }
@@ -283,15 +285,24 @@ static bool relay_expects_leader(const struct shard *shard, const struct relay *
            relay_left_ms(shard, relay) > relay->distance_ms + 2 * LEADER_SEARCH_MS;
 }
 
-/* A node that has just started holds no election until it has had time to check its clock. */
-static bool relay_outwaits_start(const struct shard *shard, struct relay *relay) {
-    if (!clocks_await_peers(shard) || relay->is_uncertain || !operation_needs_leader(&relay->operation) ||
-        !relay_reaches_majority(shard, relay) ||
-        !rerouting_allows_waiting(shard, &relay->operation, &relay->origin, relay->began)) {
+bool relay_renew(struct shard *shard, struct relay *relay) {
+    if (!deadline_renew(shard, &relay->operation, relay->began, 0, relay->distance_ms)) {
         return false;
     }
-    relay->deadline = instant_after_ms(shard_now(shard), relay->operation.deadline_ms + relay->distance_ms);
+    const uint64_t try_ms = relay->operation.deadline_ms + progress_pace_ms(relay->bytes.size) + relay->distance_ms;
+    relay->deadline.ns = max_u64(relay->deadline.ns, instant_after_ms(shard_now(shard), try_ms).ns);
     return true;
+}
+
+bool relay_renew_for_client(struct shard *shard, struct relay *relay) {
+    return (relay->origin.kind == ORIGIN_CLIENT || relay->origin.kind == ORIGIN_MESSAGE) &&
+           relay->operation.deadline_ms >= shard->options.deadline_ms && relay_renew(shard, relay);
+}
+
+/* A node that has just started holds no election until it has had time to check its clock. */
+static bool relay_outwaits_start(struct shard *shard, struct relay *relay) {
+    return clocks_await_peers(shard) && !relay->is_uncertain && operation_needs_leader(&relay->operation) &&
+           relay_reaches_majority(shard, relay) && relay_renew_for_client(shard, relay);
 }
 
 void relay_rest(struct shard *shard, struct relay *relay, uint32_t ms) {
@@ -520,24 +531,18 @@ static bool takes_back_transaction(struct shard *shard, struct relay *relay, con
 }
 
 /* The deadline allows for one round trip to another region, but the search for the coordinator can take more: one to
- * each replica before an election, and one to each after it. A replica's refusal therefore gives its round trip back,
- * within the limit of a request (links/progress.h). Two deadlines of that limit remain for sending again. */
+ * each replica before an election, and one to each after it. A replica's refusal therefore gives its round trip back.
+ */
 static void relay_allow_for_redirect(const struct shard *shard, struct relay *relay, const struct result *result) {
-    const bool is_redirect = reason_is_not_leader(result->reason) || reason_is_of_attempt(result->reason) ||
-                             result->reason == REASON_DISK_FULL || result->reason == REASON_STORE_FAILED;
-    const uint64_t trip_ms =
-        is_redirect ? region_round_trip_ms(shard, region_serving(relay->ring), relay->partition) : 0;
-    struct operation *operation = &relay->operation;
-    if (trip_ms == 0) {
+    const enum retry retry = retry_of(result);
+    if (relay->distance_ms == 0 || (retry != RETRY_REDIRECTED && retry != RETRY_WITHOUT_NODE) ||
+        relay->redirects++ >= 2 * ring_replica_count(relay->ring)) {
         return;
     }
-    operation->first_try = operation->first_try.ns != 0 ? operation->first_try : relay->began;
-    const uint64_t trips_ms =
-        min_u64((2 * ring_replica_count(relay->ring) + 1) * trip_ms,
-                max_u64((DEADLINES_MOST - 3) * (uint64_t)shard->options.deadline_ms, DISTANCE_LIMIT_MIN_MS));
-    const struct instant limit =
-        instant_after_ms(operation->first_try, operation->deadline_ms + progress_pace_ms(relay->bytes.size) + trips_ms);
-    relay->deadline.ns = max_u64(relay->deadline.ns, min_u64(instant_after_ms(relay->deadline, trip_ms).ns, limit.ns));
+    const uint32_t trip_ms = region_round_trip_ms(shard, region_serving(relay->ring), relay->partition);
+    const struct instant wanted = instant_after_ms(relay->deadline, trip_ms);
+    relay->deadline.ns =
+        max_u64(relay->deadline.ns, deadline_add_distance(shard, &relay->operation, relay->began, wanted).ns);
 }
 
 /* Returns false if the result must not be used. The relay has then started over, and may have been freed. */
@@ -605,6 +610,34 @@ void router_on_result(struct shard *shard, const struct source *source, struct v
     }
 }
 
+/* A copy that works and is then refused must not keep the request alive for ever, so its work counts as waiting. */
+void router_on_progress(struct shard *shard, const struct source *source, struct view body) {
+    struct message_progress message;
+    struct relay *relay = message_decode_progress(body, &message) ? relay_find(shard, message.request) : NULL;
+    if (relay == NULL || relay->by_mail != (source->lane == NULL)) {
+        return;
+    }
+    struct operation *operation = &relay->operation;
+    const bool is_work = message.is_work && !relay->met_refusal;
+    struct instant renewed =
+        instant_after_ms(shard_now(shard), (uint64_t)message.extra_ms + operation->deadline_ms + relay->distance_ms);
+    if (!is_work) {
+        renewed.ns = min_u64(renewed.ns, deadline_end(shard, operation, relay->began).ns);
+    }
+    if (renewed.ns > relay->deadline.ns) {
+        deadline_add_work(shard, operation, relay->began, is_work ? (renewed.ns - relay->deadline.ns) / NS_PER_MS : 0);
+        relay->deadline = renewed;
+        timers_schedule(&shard->timers, &relay->alarm.timer, renewed);
+    }
+    progress_report(shard, &relay->origin, is_work ? PROGRESS_WORK : PROGRESS_WAITING, message.extra_ms);
+    if (operation->kind == OPERATION_QUERY && long_read_is_abandoned(&relay->origin)) {
+        struct buffer *output = source_output(shard, source, 0);
+        if (output != NULL) {
+            message_encode_abandoned(output, message.request);
+        }
+    }
+}
+
 /* A relay passes the news on when it next hears that the read is still waiting. */
 void router_on_abandoned(struct shard *shard, const struct source *source, struct view body) {
     uint64_t token;
@@ -651,45 +684,31 @@ void router_peer_lost(struct shard *shard, struct member_index member) {
     }
 }
 
-/* Another shard of this process always answers: by the rule of links/progress.h, which knows what moves there. */
-static bool relay_is_being_done(const struct shard *shard, const struct relay *relay,
-                                const struct operation *operation) {
-    uint64_t most_ms = 3 * DEADLINES_MOST * (uint64_t)operation->deadline_ms + 2 * progress_pace_ms(relay->bytes.size);
-    return relay->by_mail && shard_now(shard).ns < instant_after_ms(relay->deadline, most_ms).ns;
+static bool awaits_mail(const struct shard *shard, const struct relay *relay) {
+    return relay->by_mail &&
+           shard_now(shard).ns < instant_after_ms(relay->deadline, deadline_mail_ms(&relay->operation)).ns;
 }
 
-/* Another copy would only add to the load. The relay waits a deadline longer than the coordinator does. */
-static bool outlasts_deadline(struct shard *shard, struct relay *relay) {
-    const uint64_t deadline_ms = shard->options.deadline_ms;
-    struct operation *operation = &relay->operation;
-    if (relay->by_mail || relay->tries == 0 || shard_now(shard).ns < relay->deadline.ns ||
-        shard_has_elapsed(shard, relay->deadline, SATURATED_DEADLINES * deadline_ms) ||
-        instant_after_ms(shard_now(shard), deadline_ms).ns >= rerouting_limit(shard, operation).ns ||
-        operation_is(operation, TRAIT_SLEEPS) || peer_is_impaired(shard, relay->target) ||
-        !peer_is_reachable(shard, relay->target, relay->partition) || !speed_is_saturated(shard)) {
-        return false;
-    }
-    operation->first_try = operation->first_try.ns != 0 ? operation->first_try : relay->began;
-    timers_schedule(&shard->timers, &relay->alarm.timer, instant_after_ms(shard_now(shard), PROGRESS_LOOK_MS));
-    return true;
+/* Another copy would only add to the load, and the coordinator answers by itself when its own time is up. */
+static bool awaits_saturated_shard(const struct shard *shard, const struct relay *relay) {
+    return !relay->by_mail && relay->tries > 0 && shard_now(shard).ns >= relay->deadline.ns &&
+           !operation_is(&relay->operation, TRAIT_SLEEPS) && speed_is_saturated(shard) &&
+           !peer_is_impaired(shard, relay->target) && peer_is_reachable(shard, relay->target, relay->partition) &&
+           deadline_has_room(shard, &relay->operation, relay->began, PROGRESS_LOOK_MS, relay->distance_ms);
 }
 
 static void on_alarm(struct shard *shard, struct alarm *alarm) {
     struct relay *relay = CONTAINER_OF(alarm, struct relay, alarm);
-    struct operation operation = relay->operation;
     if (relay->is_resting) {
         relay_start_over(shard, relay, 0);
         return;
     }
-    if (outlasts_deadline(shard, relay)) {
+    if (awaits_mail(shard, relay) || awaits_saturated_shard(shard, relay)) {
+        timers_schedule(&shard->timers, &relay->alarm.timer, instant_after_ms(shard_now(shard), PROGRESS_LOOK_MS));
         return;
     }
     if (relay->attempt != NULL) {
         resending_begin(shard, relay);
-        return;
-    }
-    if (relay_is_being_done(shard, relay, &operation)) {
-        timers_schedule(&shard->timers, &relay->alarm.timer, instant_after_ms(shard_now(shard), PROGRESS_LOOK_MS));
         return;
     }
     bool is_over = shard_now(shard).ns >= relay->deadline.ns;

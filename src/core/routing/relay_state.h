@@ -30,6 +30,7 @@ struct relay {
     uint32_t to_shard;          /* by mail */
     struct member_index target; /* of the latest try */
     uint32_t tries;
+    uint32_t redirects; /* by replicas of another region */
     uint64_t tried;
     uint64_t open;                /* the tries that are neither answered nor lost */
     uint64_t non_voters;          /* the replicas whose latest answer has said so (sloppy.h) */
@@ -56,6 +57,10 @@ uint64_t relay_open_try(const struct relay *relay, struct member_index member);
 /* What a coordinator gets of the relay's time. */
 uint32_t relay_coordinator_deadline_ms(const struct shard *shard, const struct relay *relay);
 bool relay_reaches_majority(const struct shard *shard, const struct relay *relay);
+/* Gives the relay another deadline. Returns false if its end leaves no room for that (shared/deadline.h). */
+bool relay_renew(struct shard *shard, struct relay *relay);
+/* Likewise, for a wait. A module, or a client with a short deadline, has its own reasons to end in time. */
+bool relay_renew_for_client(struct shard *shard, struct relay *relay);
 /* Makes the relay start over after that time. */
 void relay_rest(struct shard *shard, struct relay *relay, uint32_t ms);
 /* Stops waiting for those tries. */

@@ -2,8 +2,6 @@
 
 #include "base/numbers.h"
 #include "coordinator/coordinator.h"
-#include "coordinator/rerouting.h"
-#include "links/progress.h"
 #include "routing/router.h"
 #include "routing/sloppy.h"
 
@@ -27,26 +25,8 @@ void resending_close_attempt(struct shard *shard, struct relay *relay) {
     }
 }
 
-/* A first try that took longer than its deadline was given more time for long work, which does not count. */
 static bool renew_deadline(struct shard *shard, struct relay *relay) {
-    const uint64_t usual_ns = ((uint64_t)relay->operation.deadline_ms + relay->distance_ms) * NS_PER_MS;
-    const struct instant began = {max_u64(relay->began.ns + usual_ns, shard_now(shard).ns) - usual_ns};
-    const uint64_t pace_ms = progress_pace_ms(relay->bytes.size);
-    if (!relay_reaches_majority(shard, relay) ||
-        !rerouting_renew(shard, &relay->operation, began, rerouting_excess_distance_ms(shard, relay->distance_ms),
-                         pace_ms)) {
-        return false;
-    }
-    const struct instant renewed =
-        instant_after_ms(shard_now(shard), relay->operation.deadline_ms + pace_ms + relay->distance_ms);
-    /* A pipeline's transaction has a long deadline, but each of its commands has the usual time limit. */
-    const struct instant limit =
-        operation_transaction(&relay->operation).is_impatient
-            ? instant_after_ms(relay->operation.first_try,
-                               DEADLINES_MOST * (uint64_t)shard->options.deadline_ms + pace_ms + relay->distance_ms)
-            : renewed;
-    relay->deadline.ns = max_u64(relay->deadline.ns, min_u64(renewed.ns, limit.ns));
-    return relay_left_ms(shard, relay) > 0;
+    return relay_reaches_majority(shard, relay) && relay_renew(shard, relay);
 }
 
 /* A replica that has let the deadline pass is asked last. */
@@ -61,13 +41,8 @@ void resending_begin(struct shard *shard, struct relay *relay) {
     relay_start_over(shard, relay, late);
 }
 
-/* A copy that works and is then refused reports progress, which must not keep the request alive for ever. */
 static bool has_time_for_copy(struct shard *shard, struct relay *relay) {
-    if (relay->met_refusal) {
-        const uint64_t limit_ms = DEADLINES_MOST * (uint64_t)shard->options.deadline_ms + relay->distance_ms;
-        return relay_left_ms(shard, relay) > 0 && !shard_has_elapsed(shard, relay->began, limit_ms);
-    }
-    return relay_left_ms(shard, relay) > 0 || renew_deadline(shard, relay);
+    return relay_left_ms(shard, relay) > 0 || (!relay->met_refusal && renew_deadline(shard, relay));
 }
 
 /* The answer waits for the deadline even without a majority, because an earlier copy can be applied until then. */
@@ -137,7 +112,7 @@ static void on_own_result(struct shard *shard, uint64_t id, const struct result 
 
 /* With a time limit for its version, the coordinator treats the operation like one that another node has sent. */
 void resending_try_here(struct shard *shard, struct relay *relay) {
-    static const struct requester requester = {.answer = on_own_result, .traits = REQUESTER_SERVES_CLIENT};
+    static const struct requester requester = {.answer = on_own_result};
     const struct origin origin = origin_of(&requester, relay->id);
     struct operation operation = relay->operation;
     ENSURE(relay_is_resending(relay) && relay->open == 0);

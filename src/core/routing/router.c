@@ -16,7 +16,7 @@
 #include "shared/shard_state.h"
 #include "coordinator/coordinator_state.h"
 
-/* The client's shard cannot see whether this one is saturated (coordinator/rerouting.h). */
+/* The client's shard cannot see whether this one is saturated (shared/deadline.h). */
 static enum reason reason_to_send(const struct shard *shard, const struct result *result) {
     const bool has_timed_out = result->outcome == OUTCOME_NOREPLICAS || result->outcome == OUTCOME_NOQUORUM;
     return has_timed_out && result->reason == REASON_NONE && speed_is_saturated(shard) ? REASON_LOAD : result->reason;
@@ -78,6 +78,11 @@ static void route_in_first_shard(struct shard *shard, const struct operation *op
                                  bool hopped) {
     const struct member_index first =
         operation->kind == OPERATION_KEYSPACES ? keyspaces_coordinator(shard) : shard->self;
+    struct operation timed = *operation;
+    if (!hopped && operation_is_write(operation)) {
+        timed.deadline_ms = progress_cluster_deadline_ms(shard, operation->deadline_ms);
+    }
+    operation = &timed;
     if (member_index_equal(shard->self, first)) {
         shard->up.serve(shard, operation, origin);
     } else if (hopped || !peer_is_reachable(shard, first, (struct partition){0})) {
@@ -231,7 +236,16 @@ static void route(struct shard *shard, const struct operation *operation, const 
     }
 }
 
+/* A front end that submits commands again gives their first try, but no end. Their deadline must fit before that. */
 void router_route(struct shard *shard, const struct operation *operation, const struct origin *origin) {
+    if (operation->first_try.ns != 0 && operation->limit_ms == 0) {
+        struct operation later = *operation;
+        if (!deadline_renew(shard, &later, shard_now(shard), 0, 0)) {
+            later.deadline_ms = shard->options.deadline_ms;
+        }
+        route(shard, &later, origin, false);
+        return;
+    }
     route(shard, operation, origin, false);
 }
 
@@ -250,6 +264,9 @@ void router_on_operation(struct shard *shard, const struct source *source, struc
                               "release; nothing was done");
         return;
     }
+    if (tagged.size > 0) {
+        message_decode_operation_fields(tagged, &message);
+    }
     bool is_mail = source->lane == NULL;
     if (message.operation.may_postpone) {
         origin.may_postpone = true;
@@ -264,11 +281,15 @@ void router_on_operation(struct shard *shard, const struct source *source, struc
             NS_PER_MS;
         /* A shard of this process waits for its answer, and lets it have its whole time: that may lie behind megabytes.
          */
-        uint64_t most_ms = operation->deadline_ms * (uint64_t)(message.hopped ? 1 : DEADLINES_MOST);
+        uint64_t most_ms = operation->deadline_ms * (uint64_t)(message.hopped ? 1 : DEADLINES_MAX);
         if (age_ms >= most_ms || (operation->stamp_ms != 0 && age_ms >= operation->stamp_ms)) {
             /* It lay somewhere until its sender had given it up, and perhaps done it elsewhere. */
             origin_answer_outcome(shard, &origin, OUTCOME_NOREPLICAS, "");
             return;
+        }
+        if (message.hopped && operation->first_try.ns != 0) { /* it is in the sender's clock */
+            const uint64_t since_ns = message.sent.ns - operation->first_try.ns + age_ms * NS_PER_MS;
+            operation->first_try.ns = shard_now(shard).ns - min_u64(since_ns, shard_now(shard).ns - 1);
         }
         if (message.hopped && operation->stamp_ms == 0) {
             operation->stamp_ms = operation->deadline_ms; /* whoever forwarded it tells its client an end by then */
@@ -279,8 +300,5 @@ void router_on_operation(struct shard *shard, const struct source *source, struc
     origin.confirms =
         message.sender_confirms && !is_mail &&
         message.placement_mark == ring_placement_mark(shard->ring, partition_of(shard, &message.operation));
-    if (tagged.size > 0) {
-        message_decode_operation_fields(tagged, &message);
-    }
     route(shard, &message.operation, &origin, message.hopped);
 }

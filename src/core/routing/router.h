@@ -53,13 +53,8 @@ void router_ask_shard(struct shard *shard, const struct operation *operation, co
 void router_send_result(struct shard *shard, const struct origin *origin, const struct result *result);
 
 void router_on_operation(struct shard *shard, const struct source *source, struct view body, struct view tagged);
-/* A long write (long_writes.h) tells its sender regularly that it is making progress, and gets another deadline each
- * time. Its version was assigned within the first. */
-void router_send_still_working(struct shard *shard, const struct origin *origin);
-/* Asks the sender to wait for another deadline plus `extra_ms`, before a step in which this shard cannot report. */
-void router_ask_for_time(struct shard *shard, const struct origin *origin, uint32_t extra_ms);
 void router_on_abandoned(struct shard *shard, const struct source *source, struct view body);
-void router_on_still_working(struct shard *shard, const struct source *source, struct view body);
+void router_on_progress(struct shard *shard, const struct source *source, struct view body);
 void router_on_result(struct shard *shard, const struct source *source, struct view body, struct view tagged);
 void router_peer_lost(struct shard *shard, struct member_index member);
 

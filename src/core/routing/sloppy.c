@@ -5,7 +5,6 @@
 #include "coordinator/consistency.h"
 #include "coordinator/coordinator.h"
 #include "coordinator/quorum.h"
-#include "coordinator/rerouting.h"
 #include "links/lane.h"
 #include "replica/sync/missed_writes.h"
 #include "routing/relay.h"
@@ -73,13 +72,12 @@ bool sloppy_repeats_set(struct shard *shard, struct relay *relay) {
     ENSURE(relay_is_resending(relay) && relay->open == 0);
     if (!operation_may_skip_read(operation) || operation->kind != OPERATION_PUT ||
         (operation->flags & OPERATION_PLAIN) == 0 ||
-        instant_after_ms(shard_now(shard), operation->deadline_ms).ns > rerouting_limit(shard, operation).ns ||
-        availability_reaches_majority(shard, relay->ring, relay->partition, relay->non_voters)) {
+        availability_reaches_majority(shard, relay->ring, relay->partition, relay->non_voters) ||
+        !relay_renew(shard, relay)) {
         return false;
     }
     resending_close_attempt(shard, relay);
     relay->repeats_set = true;
-    relay->deadline = instant_after_ms(shard_now(shard), operation->deadline_ms + relay->distance_ms);
     relay_rest(shard, relay, 1);
     return true;
 }
@@ -94,7 +92,7 @@ static void on_own_result(struct shard *shard, uint64_t id, const struct result 
 }
 
 void sloppy_repeat_here(struct shard *shard, struct relay *relay) {
-    static const struct requester requester = {.answer = on_own_result, .traits = REQUESTER_SERVES_CLIENT};
+    static const struct requester requester = {.answer = on_own_result};
     const struct origin origin = origin_of(&requester, relay->id);
     struct operation operation = relay->operation;
     ENSURE(relay->repeats_set && operation_is_sloppy(&operation) && !operation_needs_leader(&operation));
@@ -116,9 +114,8 @@ static void on_opinion(struct shard *shard, uint64_t id, const struct result *re
 
 /* A node that has just returned needs longer than a deadline until it can tell that a replica is down. */
 static void wait_for_peers(struct shard *shard, struct relay *relay, bool reaches_other) {
-    if (reaches_other && !relay->is_uncertain &&
-        rerouting_allows_waiting(shard, &relay->operation, &relay->origin, relay->began)) {
-        relay->deadline = instant_after_ms(shard_now(shard), relay->operation.deadline_ms + relay->distance_ms);
+    if (reaches_other && !relay->is_uncertain) {
+        (void)relay_renew_for_client(shard, relay);
     }
     relay_rest(shard, relay, PAUSE_MS);
 }

@@ -25,7 +25,6 @@ enum origin_kind {
 
 /* How the coordinator treats the operations of a module. */
 enum requester_trait {
-    REQUESTER_SERVES_CLIENT = 1 << 0, /* a client is waiting for them, as for its own */
     REQUESTER_IS_UNCOUNTED = 1 << 1,  /* they do not count as a use of their keys */
     REQUESTER_BATCHES_READS = 1 << 2, /* they may join a read batch (routing/read_batch.h) */
     REQUESTER_COMMITS_LOCKS = 1 << 4, /* they are locks that it has taken over to commit, and it has a `resume` */

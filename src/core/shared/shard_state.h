@@ -42,8 +42,6 @@ struct mailbox {
 struct shard_calls {
     /* Answers an ORIGIN_MESSAGE. */
     void (*send_result)(struct shard *shard, const struct origin *origin, const struct result *result);
-    /* Asks the operation's sender to go on waiting for its result (routing/router.h). */
-    void (*still_working)(struct shard *shard, const struct origin *origin);
     /* A leader has found that its store differs from another replica's (repair/exchange.h). */
     void (*compare_soon)(struct shard *shard, struct partition partition);
     void (*route)(struct shard *shard, const struct operation *operation, const struct origin *origin);

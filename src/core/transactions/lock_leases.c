@@ -1,8 +1,9 @@
 #include "transactions/lock_leases.h"
 
-#include "coordinator/long_locks.h"
+#include "coordinator/locks.h"
 #include "routing/router.h"
 #include "links/lane.h"
+#include "links/progress.h"
 #include "shared/shard_state.h"
 #include "transactions/transaction_group.h"
 #include "wire/transfer_message.h"
@@ -171,6 +172,14 @@ static bool may_extend(const struct transaction *transaction) {
             !transaction_must_be_brief(&transaction->operation) && source_is_heard(&transaction->origin.source));
 }
 
+/* The transaction's own work, or that of the transactions ahead of it, moves its end too. */
+static void extend(struct shard *shard, struct transaction *transaction, struct instant until, uint32_t extra_ms) {
+    const uint64_t added_ns = until.ns - min_u64(until.ns, transaction->until.ns);
+    deadline_add_work(shard, &transaction->operation, transaction->began, added_ns / NS_PER_MS);
+    transaction->until = until;
+    progress_report(shard, &transaction->origin, PROGRESS_WORK, extra_ms);
+}
+
 void transaction_note_work(struct shard *shard, struct transaction *transaction, uint32_t units) {
     struct lock_leases *leases = &transaction->leases;
     leases->work += units;
@@ -187,8 +196,7 @@ void transaction_note_work(struct shard *shard, struct transaction *transaction,
     if (!may_extend(transaction)) {
         return;
     }
-    transaction->until = instant_after_ms(shard_now(shard), period_ms);
-    router_send_still_working(shard, &transaction->origin);
+    extend(shard, transaction, instant_after_ms(shard_now(shard), period_ms), 0);
     if (transaction->phase == PHASE_LOCKING || transaction->phase == PHASE_COMMITTING) {
         renew_if_due(shard, transaction);
     }
@@ -202,8 +210,7 @@ bool lock_leases_restart_deadline(struct shard *shard, struct transaction *trans
                                          : origin_is_remote(&transaction->origin, operation)) {
         return false;
     }
-    transaction->until.ns = max_u64(transaction->until.ns, until.ns);
-    router_send_still_working(shard, &transaction->origin);
+    extend(shard, transaction, (struct instant){max_u64(transaction->until.ns, until.ns)}, 0);
     return true;
 }
 
@@ -221,7 +228,8 @@ bool lock_leases_reserve_commit_time(struct shard *shard, struct transaction *tr
     }
     extra_ms = extra_ms < COMMIT_EXTRA_MS_MAX ? extra_ms : COMMIT_EXTRA_MS_MAX;
     leases->commit_until = instant_after_ms(shard_now(shard), period_ms + extra_ms);
-    router_ask_for_time(shard, &transaction->origin, (uint32_t)extra_ms);
+    deadline_add_work(shard, &transaction->operation, transaction->began, extra_ms);
+    progress_report(shard, &transaction->origin, PROGRESS_WORK, (uint32_t)extra_ms);
     return transaction->origin.kind == ORIGIN_MESSAGE;
 }
 
@@ -233,9 +241,8 @@ bool lock_leases_extend_transfer(struct shard *shard, struct transaction *transa
         return false;
     }
     if (source_is_heard(source)) {
-        transaction->until = until;
+        extend(shard, transaction, until, (uint32_t)((until.ns - min_u64(until.ns, shard_now(shard).ns)) / NS_PER_MS));
         leases->awaited_until = instant_after_ms(until, transaction->operation.deadline_ms);
-        router_ask_for_time(shard, &transaction->origin, transaction_left_ms(shard, transaction));
     }
     return true;
 }

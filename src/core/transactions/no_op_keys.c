@@ -1,6 +1,7 @@
 #include "transactions/no_op_keys.h"
 
 #include "coordinator/no_ops.h"
+#include "links/progress.h"
 #include "routing/router.h"
 #include "coordinator/write_scope.h"
 #include "regions/shipping_types.h"
@@ -31,7 +32,7 @@ bool no_op_keys_confirm(struct shard *shard, struct transaction *transaction) {
     if (transaction->unconfirmed == NULL || transaction->failure != OUTCOME_DONE) {
         return false;
     }
-    router_send_still_working(shard, &transaction->origin);
+    progress_report(shard, &transaction->origin, PROGRESS_WORK, 0);
     while (transaction->unconfirmed != NULL && transaction->awaited < KEYS_AT_ONCE) {
         const struct transaction_key *key = CONTAINER_OF(transaction->unconfirmed, struct transaction_key, link);
         const struct operation inspect = {

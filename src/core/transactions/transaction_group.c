@@ -1,5 +1,6 @@
 #include "transactions/transaction_group.h"
 
+#include "links/progress.h"
 #include "routing/router.h"
 #include "shared/shard_state.h"
 #include "transactions/execution/execution.h"
@@ -27,7 +28,7 @@ bool group_restart_deadlines(struct shard *shard, struct transaction_group *grou
     }
     for (struct group_member *member = group_first(group); member != NULL; member = group_next(group, member)) {
         member->deadline = instant_after_ms(shard_now(shard), member->operation.deadline_ms);
-        router_send_still_working(shard, &member->origin);
+        progress_report(shard, &member->origin, PROGRESS_WORK, 0);
     }
     return true;
 }

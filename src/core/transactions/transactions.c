@@ -1,10 +1,11 @@
 #include "transactions/transactions.h"
 
 #include "coordinator/consistency.h"
+#include "coordinator/key_queues.h"
 #include "coordinator/large_reads.h"
 #include "coordinator/large_writes.h"
 #include "coordinator/region_choice.h"
-#include "coordinator/rerouting.h"
+#include "coordinator/retries.h"
 #include "routing/read_batch.h"
 #include "routing/router.h"
 #include "coordinator/write_scope.h"
@@ -12,6 +13,7 @@
 #include "links/notifications.h"
 #include "members/flush.h"
 #include "replica/collections/tree_nodes.h"
+#include "shared/deadline.h"
 #include "shared/kept_operation.h"
 #include "shared/shard_state.h"
 #include "transactions/commit/commit_pause.h"
@@ -250,6 +252,12 @@ static void end_done(struct shard *shard, struct transaction *transaction) {
     end_with(shard, transaction, OUTCOME_DONE, (struct view){0});
 }
 
+/* That a lock has found no leader says nothing about the node that runs the transaction. */
+static enum reason reason_to_report(const struct transaction *transaction) {
+    const bool has_failed = !outcome_is_good(transaction->failure) && transaction->failure != OUTCOME_INDOUBT;
+    return has_failed && !reason_is_not_leader(transaction->reason) ? transaction->reason : REASON_NONE;
+}
+
 static void free_and_answer(struct shard *shard, struct transaction *transaction) {
     const struct origin origin = transaction->origin;
     struct blob reply = transaction->reply;
@@ -264,11 +272,7 @@ static void free_and_answer(struct shard *shard, struct transaction *transaction
         .no_ops = transaction->no_ops,
         .sole_holders = key_filter_is_empty(transaction->no_ops) ? 0 : transaction->sole_holders,
         .object = transaction->failure == OUTCOME_DONE ? blob_view(&reply) : (struct view){0},
-        .reason = transaction->failure == OUTCOME_REFUSED ||
-                          (transaction->failure == OUTCOME_NOREPLICAS &&
-                           (reason_is_of_attempt(transaction->reason) || transaction->reason == REASON_LONG_QUEUE))
-                      ? transaction->reason
-                      : REASON_NONE,
+        .reason = reason_to_report(transaction),
         .detail = blob_view(&detail),
     };
     if (transaction->is_linearizable && reason_is_limit(result.reason) &&
@@ -282,7 +286,7 @@ static void free_and_answer(struct shard *shard, struct transaction *transaction
     const bool is_postponed =
         (transaction_is_snapshot(transaction) && snapshot_end_reading(shard, transaction)) ||
         (result.outcome == OUTCOME_BUSY && large_reads_intercept(shard, &transaction->operation, &origin, &result)) ||
-        rerouting_takes(shard, &transaction->operation, &origin, &result, transaction->began);
+        retries_take(shard, &transaction->operation, &origin, &result, transaction->began);
     list_remove(&transaction->all);
     timers_cancel(&shard->timers, &transaction->alarm.timer);
     arena_release(&transaction->declared.arena);
@@ -576,7 +580,7 @@ static bool check_limits(struct shard *shard, struct transaction *transaction) {
     } else if (is_late && transaction->failed_attempts >= REPEATED_FAILURES) {
         end_with(shard, transaction, OUTCOME_NOREPLICAS, (struct view){0}); /* that is what has taken its time */
     } else if (is_late || has_queued_in_vain(transaction)) {
-        end_with(shard, transaction, OUTCOME_REFUSED, VIEW(LOCK_TIMEOUT_ERROR));
+        end_refused(shard, transaction, REASON_LOCK_TIMEOUT, VIEW(LOCK_TIMEOUT_ERROR));
     }
     return transaction->phase == PHASE_LOCKING;
 }
@@ -730,7 +734,7 @@ static void take_held(struct shard *shard, struct transaction_key *key, const st
         transaction->waits_alone = false;
         note_holder(key);
     } else if (result->outcome == OUTCOME_UNCHANGED) {
-        transaction->queue_has_moved |= result->reason == REASON_LOAD;
+        transaction->queue_has_moved |= result->reason == REASON_QUEUE_MOVES;
         note_collision(shard, key);
     } else if (result->outcome == OUTCOME_INDOUBT || result->outcome == OUTCOME_DONE) {
         /* The coordinator is gone, or its answer cannot be read. Nothing is written yet, so another may be asked. */
@@ -801,7 +805,7 @@ static void end_transfer_round(struct shard *shard, struct transaction *transact
         (state == TRANSFER_FINISHED && !source_is_heard(&transaction->origin.source))) {
         end_with(shard, transaction, OUTCOME_NOREPLICAS, (struct view){0});
     } else if (state == TRANSFER_FAILED) {
-        end_with(shard, transaction, OUTCOME_REFUSED, transfer_error(transaction->transfer));
+        end_with_result(shard, transaction, transfer_refusal(transaction->transfer));
     } else if (state == TRANSFER_FINISHED) {
         transaction->commit.has_transferred = true;
         transaction->phase = PHASE_LOCKING;

@@ -133,8 +133,6 @@ static bool is_worth_a_run(const struct candidates *candidates) {
 
 /* ---- the transaction ---- */
 
-enum { LATE_DEADLINES = 3 };
-
 void run_submit(struct front *front, struct pending *pending, const struct survey *survey, const struct turn *turn,
                 struct instant first_try) {
     const struct script_message message = survey_message(survey, front, SCRIPT_PIPELINE, pending->protocol);
@@ -153,11 +151,6 @@ void run_submit(struct front *front, struct pending *pending, const struct surve
         .is_read_only = !survey->has_write,
     });
     plan.operation.first_try = first_try;
-    /* A transaction's usual time is several deadlines, which reads that were tried again no longer have. */
-    const uint32_t deadline_ms = front->options.deadline_ms;
-    if (first_try.ns != 0 && front->now.ns > instant_after_ms(first_try, LATE_DEADLINES * (uint64_t)deadline_ms).ns) {
-        plan.operation.deadline_ms = deadline_ms - 1;
-    }
     plan.operation.transaction.is_impatient = true;
     plan.operation.transaction.failed_snapshots =
         SNAPSHOT_TRIES_MAX; /* pipelined reads have done without locks already */

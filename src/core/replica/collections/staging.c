@@ -301,12 +301,13 @@ static enum forest_status add_elements(struct shard *shard, struct staged_tree *
 /* DONE if the replica can take more elements. */
 static struct result admit(struct shard *shard, const struct staged_tree *tree) {
     if (shard->has_failed_store) {
-        return (struct result){.outcome = OUTCOME_REFUSED, .detail = VIEW(STORE_FAILED_DETAIL)};
+        return result_refused(REASON_STORE_FAILED, VIEW(STORE_FAILED_DETAIL));
     }
-    if (!load_takes_put(shard) || load_disk_is_full(&shard->load)) {
-        const char *error = load_disk_is_full(&shard->load) ? DISK_FULL_DETAIL
-                                                            : "BUSY a replica is short of memory; nothing was written";
-        return (struct result){.outcome = OUTCOME_REFUSED, .detail = view_of_string(error)};
+    if (load_disk_is_full(&shard->load)) {
+        return result_refused(REASON_DISK_FULL, VIEW(DISK_FULL_DETAIL));
+    }
+    if (!load_takes_put(shard)) {
+        return result_refused(REASON_MEMORY_FULL, VIEW("BUSY a replica is short of memory; nothing was written"));
     }
     return (struct result){.outcome = tree->unwritten_appends < UNWRITTEN_APPENDS_MAX ? OUTCOME_DONE : OUTCOME_BUSY};
 }
@@ -314,9 +315,8 @@ static struct result admit(struct shard *shard, const struct staged_tree *tree) 
 /* The tree has the chunk. Returns false if it is not yet as durable as it must be. */
 static bool confirm(const struct shard *shard, const struct staged_tree *tree, struct result *ret_result) {
     const bool is_durable = tree->state == TREE_DURABLE;
-    *ret_result = is_durable && shard->has_failed_store
-                      ? (struct result){.outcome = OUTCOME_REFUSED, .detail = VIEW(STORE_FAILED_DETAIL)}
-                      : (struct result){.outcome = OUTCOME_DONE};
+    *ret_result = is_durable && shard->has_failed_store ? result_refused(REASON_STORE_FAILED, VIEW(STORE_FAILED_DETAIL))
+                                                        : (struct result){.outcome = OUTCOME_DONE};
     return !is_durable || tree->unwritten_appends == 0;
 }
 

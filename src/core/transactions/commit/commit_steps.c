@@ -139,7 +139,7 @@ static void route_step(struct shard *shard, const struct transaction_key *first,
                                                        : (struct origin){.kind = ORIGIN_NOBODY};
     transaction->awaited += has_locks(kind) ? 1 : 0;
     if (pace_ms > 0) {
-        router_ask_for_time(shard, &transaction->origin, pace_ms);
+        progress_report(shard, &transaction->origin, PROGRESS_WORK, pace_ms);
     }
     router_route(shard, &operation, &origin);
 }

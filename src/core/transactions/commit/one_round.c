@@ -5,7 +5,6 @@
 #include "consensus/leader.h"
 #include "coordinator/extra_copies.h"
 #include "coordinator/repeats.h"
-#include "coordinator/rerouting.h"
 #include "coordinator/attempts.h"
 #include "links/progress.h"
 #include "routing/leader_questions.h"
@@ -116,15 +115,13 @@ static enum commit_state send_steps(struct shard *shard, struct transaction *tra
 
 /* ---- asking ---- */
 
-/* A transaction that has worked for long has had more time, which does not count towards the limit of a request. */
 static struct instant end_of_asking(const struct shard *shard, const struct transaction *transaction) {
     const uint64_t deadline_ms = shard->options.deadline_ms;
-    const struct instant limit = transaction->operation.first_try.ns != 0 || transaction->leases.is_long
-                                     ? rerouting_limit(shard, &transaction->operation)
-                                     : instant_after_ms(transaction->began, (DEADLINES_MOST - 1) * deadline_ms);
+    const uint64_t last_ns =
+        deadline_end(shard, &transaction->operation, transaction->began).ns - deadline_ms * NS_PER_MS;
     const struct instant wanted = instant_after_ms(shard_now(shard), ASKING_DEADLINES * deadline_ms);
     return (struct instant){
-        max_u64(min_u64(wanted.ns, limit.ns), instant_after_ms(shard_now(shard), deadline_ms / 2).ns)};
+        max_u64(min_u64(wanted.ns, last_ns), instant_after_ms(shard_now(shard), deadline_ms / 2).ns)};
 }
 
 static void ask_first_partition(struct shard *shard, struct transaction *transaction) {

@@ -4,7 +4,6 @@
 #include "coordinator/locks.h"
 #include "coordinator/no_ops.h"
 #include "coordinator/region_choice.h"
-#include "coordinator/rerouting.h"
 #include "routing/router.h"
 #include "coordinator/write_scope.h"
 #include "links/lane.h"
@@ -491,7 +490,7 @@ static void extend_after_progress(struct shard *shard, struct redo *redo) {
         redo->unwritten_at_extension = redo->unwritten;
         const struct instant extended = instant_after_ms(shard_now(shard), redo->client.deadline_ms);
         redo->until = extended.ns > redo->until.ns ? extended : redo->until;
-        router_send_still_working(shard, &redo->client.origin);
+        progress_report(shard, &redo->client.origin, PROGRESS_WORK, 0);
     }
 }
 

@@ -1,6 +1,6 @@
 #include "transactions/commit/transaction_commit.h"
 
-#include "coordinator/rerouting.h"
+#include "coordinator/key_queues.h"
 #include "coordinator/commit.h"
 #include "routing/router.h"
 #include "coordinator/write_scope.h"
@@ -43,12 +43,8 @@ static bool is_decided(const struct transaction *transaction) {
     return transaction->commit.is_decided;
 }
 
-static void refuse(struct shard *shard, struct transaction *transaction, enum outcome outcome, const char *error) {
-    transaction_take_failure(shard, transaction, &(struct result){.outcome = outcome, .detail = view_of_string(error)});
-}
-
-static void refuse_large_slot(struct shard *shard, struct transaction *transaction) {
-    const struct result refusal = result_refused(REASON_LIMIT, VIEW(LIMIT_ERROR_SLOT_WRITES));
+static void refuse(struct shard *shard, struct transaction *transaction, enum reason reason, const char *error) {
+    const struct result refusal = result_refused(reason, view_of_string(error));
     transaction_take_failure(shard, transaction, &refusal);
 }
 
@@ -347,23 +343,24 @@ static void check_before_deciding(struct shard *shard, struct transaction *trans
     const struct transaction_commit *commit = &transaction->commit;
     enum redo_obstacle obstacle = commit->redo != NULL ? redo_obstacle(shard, commit->redo) : REDO_NO_OBSTACLE;
     if (commit->is_too_large) {
-        refuse_large_slot(shard, transaction);
-    } else if (commit->obstacle == WRITE_OBSTACLE_DISK || commit->obstacle == WRITE_OBSTACLE_MEMORY) {
-        refuse(shard, transaction, OUTCOME_REFUSED,
-               commit->obstacle == WRITE_OBSTACLE_DISK ? DISK_FULL_DETAIL : MEMORY_SHORT_DETAIL);
+        refuse(shard, transaction, REASON_LIMIT, LIMIT_ERROR_SLOT_WRITES);
+    } else if (commit->obstacle == WRITE_OBSTACLE_DISK) {
+        refuse(shard, transaction, REASON_DISK_FULL, DISK_FULL_DETAIL);
+    } else if (commit->obstacle == WRITE_OBSTACLE_MEMORY) {
+        refuse(shard, transaction, REASON_MEMORY_FULL, MEMORY_SHORT_DETAIL);
     } else if (commit->obstacle == WRITE_OBSTACLE_BUDGET) {
-        refuse(shard, transaction, OUTCOME_REFUSED, BUDGET_FULL_DETAIL);
+        refuse(shard, transaction, REASON_NONE, BUDGET_FULL_DETAIL);
     } else if (commit->obstacle == WRITE_OBSTACLE_QUORUM && commit->needs_copies) {
-        refuse(shard, transaction, OUTCOME_NOREPLICAS, "");
+        transaction_take_failure(shard, transaction, &(struct result){.outcome = OUTCOME_NOREPLICAS});
     } else if (obstacle == REDO_BACKLOG) {
-        refuse(shard, transaction, OUTCOME_REFUSED,
+        refuse(shard, transaction, REASON_NONE,
                "BUSY too many earlier transactions are waiting for their replicas; nothing was written. Retry shortly");
     } else if (commit->obstacle == WRITE_OBSTACLE_QUORUM || obstacle != REDO_NO_OBSTACLE ||
                flush_was_under_way(shard, transaction->flush_words) ||
                (!transaction_is_logged(transaction) && misses_holder(shard, transaction))) {
         transaction->must_restart = true;
     } else if (!transaction_has_time_to_commit(shard, transaction)) {
-        refuse(shard, transaction, OUTCOME_REFUSED, LOCK_TIMEOUT_ERROR);
+        refuse(shard, transaction, REASON_LOCK_TIMEOUT, LOCK_TIMEOUT_ERROR);
     }
 }
 
@@ -428,7 +425,9 @@ static void check_write_scope(struct shard *shard, struct transaction *transacti
     LIST_FOR_EACH (const struct transaction_key, key, link, &transaction->keys) {
         const struct operation write = {.kind = OPERATION_PUT, .key = blob_view(&key->name)};
         if (is_changed(key) && write_scope_is_unreachable(shard, &write)) {
-            refuse(shard, transaction, OUTCOME_NOREPLICAS, WRITE_SCOPE_REFUSAL);
+            transaction_take_failure(
+                shard, transaction,
+                &(struct result){.outcome = OUTCOME_NOREPLICAS, .detail = VIEW(WRITE_SCOPE_REFUSAL)});
             transaction->must_restart = false;
             return;
         }
@@ -460,7 +459,7 @@ void transaction_commit_begin(struct shard *shard, struct transaction *transacti
         return;
     }
     if (commit->batch != NULL && !batch_fits_message(commit->batch)) {
-        refuse_large_slot(shard, transaction);
+        refuse(shard, transaction, REASON_LIMIT, LIMIT_ERROR_SLOT_WRITES);
     }
     if (commit->redo != NULL && transaction->transfer == NULL) {
         lock_leases_watch_commit(shard, transaction);

@@ -53,6 +53,7 @@ struct transfer {
     uint64_t id;
     enum transfer_state state;
     struct buffer error;
+    enum reason reason;
     uint32_t patience_ms;
     struct instant progressed;
     struct instant extended;
@@ -359,7 +360,8 @@ bool transfer_begin_round(struct shard *shard, struct transfer *transfer) {
 
 /* ---- answers ---- */
 
-static void fail(struct transfer *transfer, struct view error) {
+static void fail(struct transfer *transfer, enum reason reason, struct view error) {
+    transfer->reason = reason;
     transfer->state = TRANSFER_FAILED;
     buffer_set(&transfer->error, error);
 }
@@ -370,13 +372,13 @@ static void lose_locks(struct transfer *transfer) {
 
 static void take_from_holder(struct transfer *transfer, uint32_t request, const struct result *result) {
     if (result->outcome == OUTCOME_REFUSED) {
-        fail(transfer, result->detail);
+        fail(transfer, result->reason, result->detail);
     } else if (result->outcome != OUTCOME_DONE) {
         lose_locks(transfer);
     } else if (request >= transfer->lock_count) {
         transfer->round_has_progressed = true;
         if (!transfer_sources_take_slice(&transfer->sources, request - transfer->lock_count, result->object)) {
-            fail(transfer, VIEW("ERR internal error: a slice of a collection is malformed"));
+            fail(transfer, REASON_NONE, VIEW("ERR internal error: a slice of a collection is malformed"));
         }
     }
 }
@@ -394,7 +396,7 @@ static void take_from_replica(struct shard *shard, struct transfer *transfer, st
         return;
     }
     if (result->outcome == OUTCOME_REFUSED) {
-        fail(transfer, result->detail);
+        fail(transfer, result->reason, result->detail);
     } else if (result->outcome != OUTCOME_UNCHANGED) {
         replica->state = REPLICA_LACKS_CHUNK;
     }
@@ -455,7 +457,7 @@ enum transfer_state transfer_end_round(struct shard *shard, struct transfer *tra
         lose_locks(transfer); /* the transaction then finds out whether it can start again with other replicas */
     }
     if (transfer->state == TRANSFER_RUNNING && !transfer_sources_advance(shard, &transfer->sources)) {
-        fail(transfer, VIEW(LIMIT_ERROR_WHOLE_COLLECTION));
+        fail(transfer, REASON_NONE, VIEW(LIMIT_ERROR_WHOLE_COLLECTION));
     }
     if (transfer->state == TRANSFER_RUNNING && buffer_size(&transfer->sources.error) > 0) {
         transfer->state = TRANSFER_FINISHED;
@@ -478,8 +480,8 @@ struct instant transfer_deadline(const struct transfer *transfer) {
 
 /* ---- results ---- */
 
-struct view transfer_error(const struct transfer *transfer) {
-    return buffer_view(&transfer->error);
+struct result transfer_refusal(const struct transfer *transfer) {
+    return result_refused(transfer->reason, buffer_view(&transfer->error));
 }
 
 struct operation transfer_write(const struct transfer *transfer, struct arena *arena) {

@@ -58,7 +58,7 @@ struct instant transfer_next_round(const struct shard *shard, const struct trans
 /* Its transaction may go on until then. Every round that makes progress moves this on. */
 struct instant transfer_deadline(const struct transfer *transfer);
 /* FAILED: the error. Nothing was written. */
-struct view transfer_error(const struct transfer *transfer);
+struct result transfer_refusal(const struct transfer *transfer);
 /* FINISHED: the write of the destination, or an OPERATION_NONE. */
 struct operation transfer_write(const struct transfer *transfer, struct arena *arena);
 /* FINISHED: a dot that the destination has only if the staged tree was installed. Its `n` is 0 if there is no tree. */
