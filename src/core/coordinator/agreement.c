@@ -273,6 +273,7 @@ static bool may_need_hints(const struct shard *shard, const struct request *requ
 static void take_merge(struct shard *shard, struct request *request, struct view delta) {
     static const struct requester requester = {.answer = on_copies_written};
     if (!request->agreement.is_part && extra_copies_are_needed(shard, &request->operation)) {
+        write_scope_allow_for_distance(shard, &request->operation, request->begun);
         struct operation write = request_remaining_operation(shard, request);
         write.deadline_ms /= operation_is_pop(&write) ? 2 : 1; /* its item must reach the client in time */
         const struct origin origin = origin_of(&requester, request->id);

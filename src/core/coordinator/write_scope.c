@@ -4,7 +4,7 @@
 #include "coordinator/no_ops.h"
 #include "coordinator/region_choice.h"
 #include "coordinator/request.h"
-#include "links/lane.h"
+#include "links/keepalive.h"
 #include "links/progress.h"
 #include "regions/shipping.h"
 
@@ -62,31 +62,23 @@ static uint32_t copies_needed(const struct shard *shard, struct region region, s
     return replicas > 0 && replicas < write_quorum ? replicas : write_quorum;
 }
 
-enum remote_replicas { REPLICAS_ALL_REACHABLE, REPLICAS_SUFFICE, REPLICAS_TOO_FEW };
-
-/* The worst state of any other region. */
-static enum remote_replicas judge_replicas(const struct shard *shard, struct partition partition,
-                                           uint32_t write_quorum) {
-    enum remote_replicas state = REPLICAS_ALL_REACHABLE;
+static bool lacks_region(const struct shard *shard, struct partition partition, uint32_t write_quorum) {
     for (struct region region = {0}; region.value < ring_region_count(shard->ring); region.value++) {
         const struct region_replicas replicas = ring_region_replicas(shard->ring, region, partition);
-        const uint32_t needed = copies_needed(shard, region, partition, write_quorum);
         uint32_t reachable = 0;
         for (uint32_t i = 0; i < replicas.current; i++) {
             reachable += peer_is_alive(shard, replicas.members[i]) ? 1 : 0;
         }
-        if (reachable < needed) {
-            return REPLICAS_TOO_FEW;
+        if (reachable < copies_needed(shard, region, partition, write_quorum)) {
+            return true;
         }
-        state = needed > 0 && reachable < replicas.current ? REPLICAS_SUFFICE : state;
     }
-    return state;
+    return false;
 }
 
 bool write_scope_is_unreachable(const struct shard *shard, const struct operation *operation) {
     return write_scope_is_all_regions(shard, operation) &&
-           judge_replicas(shard, ring_partition_of_key(shard->ring, operation->key),
-                          write_quorum_of(shard, operation)) == REPLICAS_TOO_FEW;
+           lacks_region(shard, ring_partition_of_key(shard->ring, operation->key), write_quorum_of(shard, operation));
 }
 
 /* How much longer the write is expected to take because of its scope. */
@@ -104,6 +96,15 @@ uint32_t write_scope_distance_ms(const struct shard *shard, const struct operati
                                  struct partition partition) {
     return deadline_distance_ms(shard,
                                 region_round_trip_ms(shard, region, partition) + scope_delay_ms(shard, operation));
+}
+
+/* A second round trip allows for a write that is shipped again. */
+void write_scope_allow_for_distance(const struct shard *shard, struct operation *operation, struct instant began) {
+    const uint64_t delay_ms = scope_delay_ms(shard, operation);
+    if (delay_ms > 0) {
+        (void)deadline_add_distance(shard, operation, began,
+                                    instant_after_ms(shard_now(shard), 2 * delay_ms + shard->options.deadline_ms));
+    }
 }
 
 /* ---- held replies ---- */
@@ -180,7 +181,7 @@ void write_scope_hold(struct shard *shard, const struct request *request, const 
     const bool expects_receipts = key_filter_is_empty(result->no_ops) || ship_copy(shard, request, &held->receipts);
     held->deadline = instant_after_ms(shard_now(shard), hold_limit_ms(shard, request, held->is_pop));
     struct operation timed = *operation;
-    (void)deadline_add_distance(shard, &timed, request->begun, held->deadline);
+    write_scope_allow_for_distance(shard, &timed, request->begun);
     held->end = expects_receipts ? deadline_end(shard, &timed, request->begun) : shard_now(shard);
     if (held->is_pop) {
         held->end.ns = min_u64(held->end.ns, held->deadline.ns);
@@ -205,12 +206,26 @@ void write_scope_on_receipt(struct shard *shard, uint64_t put, struct region reg
     }
 }
 
+/* Whether the write may have gone to a replica that has failed, and will be shipped to another. */
+static bool awaits_failover(const struct shard *shard, const struct scoped_reply *held) {
+    bool has_suspect = false;
+    for (struct region region = {0}; region.value < ring_region_count(shard->ring); region.value++) {
+        const struct region_replicas replicas = ring_region_replicas(shard->ring, region, held->partition);
+        const bool is_awaited =
+            held->receipts.copies[region.value] < copies_needed(shard, region, held->partition, held->write_quorum);
+        for (uint32_t i = 0; is_awaited && i < replicas.current; i++) {
+            has_suspect |=
+                !peer_is_alive(shard, replicas.members[i]) || keepalive_is_overdue(shard, replicas.members[i]);
+        }
+    }
+    return has_suspect && !lacks_region(shard, held->partition, held->write_quorum);
+}
+
 static void on_alarm(struct shard *shard, struct alarm *alarm) {
     struct scoped_reply *held = CONTAINER_OF(alarm, struct scoped_reply, alarm);
     struct request_reply *reply = &held->reply;
     if (judge(shard, held) == QUORUM_PENDING && shard_now(shard).ns < held->end.ns &&
-        (shard_now(shard).ns < held->deadline.ns ||
-         judge_replicas(shard, held->partition, held->write_quorum) == REPLICAS_SUFFICE)) {
+        (shard_now(shard).ns < held->deadline.ns || awaits_failover(shard, held))) {
         progress_report(shard, &held->origin, PROGRESS_WAITING, 0);
         schedule_next_look(shard, held);
         return;

@@ -43,6 +43,8 @@ bool write_scope_is_unreachable(const struct shard *shard, const struct operatio
 /* The round trips between regions that a try in `region` takes, including those for its scope. */
 uint32_t write_scope_distance_ms(const struct shard *shard, const struct operation *operation, struct region region,
                                  struct partition partition);
+/* For a write that is shipped now. Moves its end if the receipts could not arrive before that. */
+void write_scope_allow_for_distance(const struct shard *shard, struct operation *operation, struct instant began);
 
 /* Takes the result of a request that has succeeded locally, and answers in a later step. For a no-op (no_ops.h), it
  * ships the key's copy first. */

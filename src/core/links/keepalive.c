@@ -76,6 +76,18 @@ bool keepalive_needs_ping(const struct shard *shard, const struct link *link) {
             shard_has_elapsed(shard, link->probe_at, is_local(shard, link) ? 0 : REMOTE_PROBE_MS));
 }
 
+bool keepalive_is_overdue(const struct shard *shard, struct member_index member) {
+    const struct peer *peer = &shard->peers[member.value];
+    for (uint32_t place = 0; place < 2 * LIMIT_SHARDS; place++) {
+        const struct lane *lane = peer->lanes[place / LIMIT_SHARDS][place % LIMIT_SHARDS];
+        const struct link *link = lane != NULL ? lane->link : NULL;
+        if (link != NULL && link->pinged_at.ns != 0 && shard_now(shard).ns > link->pinged_at.ns + peer->round_trip_ns) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool keepalive_misses(const struct shard *shard, struct member_index member) {
     if (!peer_first_is_reachable(shard, member)) {
         return true;

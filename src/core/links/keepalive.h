@@ -26,6 +26,8 @@ enum {
 /* Call this at each tick. Returns for how long the peer has owed a sign of life on the link. */
 uint64_t keepalive_tick(const struct shard *shard, struct link *link);
 bool keepalive_needs_ping(const struct shard *shard, const struct link *link);
+/* Whether the answer to a ping of this shard is late. That is known well before the member counts as unreachable. */
+bool keepalive_is_overdue(const struct shard *shard, struct member_index member);
 void keepalive_on_unheard(const struct shard *shard, struct link *link);
 /* For how long the peer has been reporting that it hears nothing on the link; 0 if it has stopped. */
 uint64_t keepalive_unheard_ns(const struct shard *shard, const struct link *link);

@@ -1,9 +1,12 @@
 #include "transactions/lock_leases.h"
 
 #include "coordinator/locks.h"
+#include "coordinator/region_choice.h"
+#include "coordinator/write_scope.h"
 #include "routing/router.h"
 #include "links/lane.h"
 #include "links/progress.h"
+#include "regions/shipping.h"
 #include "shared/shard_state.h"
 #include "transactions/transaction_group.h"
 #include "wire/transfer_message.h"
@@ -199,6 +202,28 @@ void transaction_note_work(struct shard *shard, struct transaction *transaction,
     extend(shard, transaction, instant_after_ms(shard_now(shard), period_ms), 0);
     if (transaction->phase == PHASE_LOCKING || transaction->phase == PHASE_COMMITTING) {
         renew_if_due(shard, transaction);
+    }
+}
+
+/* One round trip finds a key's leader, one locks the key, and one commits. */
+void lock_leases_allow_for_distance(struct shard *shard, struct transaction *transaction) {
+    enum { ROUND_TRIPS = 3 };
+    struct operation *operation = &transaction->operation;
+    uint64_t longest_ms = 0;
+    if (!shipping_is_on(shard) || origin_is_remote(&transaction->origin, operation)) {
+        return;
+    }
+    LIST_FOR_EACH (const struct transaction_key, key, link, &transaction->keys) {
+        const struct operation write = {.kind = OPERATION_PUT, .key = blob_view(&key->name)};
+        const struct region home = region_serving(region_choose_for_lock(shard, write.key));
+        longest_ms = max_u64(longest_ms, write_scope_distance_ms(shard, &write, home, key->partition));
+    }
+    const uint32_t distance_ms = deadline_distance_ms(shard, ROUND_TRIPS * longest_ms);
+    if (distance_ms > 0) {
+        deadline_keep_end(shard, operation, transaction->began);
+        transaction->until = deadline_add_distance(shard, operation, transaction->began,
+                                                   instant_after_ms(transaction->until, distance_ms));
+        operation->deadline_ms = transaction_left_ms(shard, transaction);
     }
 }
 

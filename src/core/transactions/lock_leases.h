@@ -23,6 +23,9 @@ enum { WORK_UNIT_NS = 30 * 1000 };
 /* Extends the transaction's time if it has earned that. No lock may have been asked for and not yet answered. */
 void transaction_note_work(struct shard *shard, struct transaction *transaction, uint32_t units);
 
+/* Adds the round trips to the regions of its first keys to the deadline of a new transaction. */
+void lock_leases_allow_for_distance(struct shard *shard, struct transaction *transaction);
+
 /* Gives a whole deadline to a transaction that holds no lock and awaits none. Returns false if it was forwarded,
  * because its sender might not hear of that, and give up before the commit. */
 bool lock_leases_restart_deadline(struct shard *shard, struct transaction *transaction);

@@ -881,6 +881,7 @@ static struct transaction *transaction_new(struct shard *shard, const struct ope
         snapshot_begin_reading(shard, transaction);
     }
     add_first_keys(shard, transaction, &message);
+    lock_leases_allow_for_distance(shard, transaction);
     return transaction;
 }
 
