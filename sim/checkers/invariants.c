@@ -32,7 +32,7 @@ static const char *lock_problem(const struct shard *shard, const struct request 
     uint32_t count = 0;
     for (const struct list_node *node = list_first(&lock->queue); node != NULL;
          node = next_item(&lock->queue, node, &count)) {
-        const struct request *waiter = CONTAINER_OF(node, struct request, waiting);
+        const struct request *waiter = CONTAINER_OF(node, struct request, waiter.link);
         /* Transactions with footprints let other requests go first, but keep their order among themselves. */
         uint64_t *previous_id = &previous_ids[has_footprints && waiter->operation.kind == OPERATION_LOCK ? 1 : 0];
         /* Other requests may pass those that wait for woken clients. Transactions that hold no lock, and
@@ -76,7 +76,7 @@ static const char *request_problem(const struct shard *shard, const struct reque
         return "exactly the LOCKED requests are in the list of locks";
     }
     /* A follower in a batch stays QUEUED, and ends with its leader. */
-    const bool may_follow = request->state == REQUEST_QUEUED && list_node_linked(&request->waiting);
+    const bool may_follow = request->state == REQUEST_QUEUED && list_node_linked(&request->waiter.link);
     if (!may_follow && !timer_is_scheduled(&request->deadline.timer)) {
         return "a request has a deadline";
     }

@@ -266,7 +266,6 @@ static struct shard_calls calls_up(void) {
     return (struct shard_calls){.send_result = router_send_result,
                                 .log_writes_key = open_logs_write_key,
                                 .log_outruns_only_store = open_log_outruns_only_store,
-                                .stamp_again = coordinator_retry_versions,
                                 .absorbed = absorbed,
                                 .partition_lost = partition_lost,
                                 .peer_lost = peer_lost,

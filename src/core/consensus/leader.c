@@ -105,7 +105,7 @@ uint64_t leader_append_unsynced(struct shard *shard, struct leader *leader, cons
 }
 
 /* The leader's next step calls a waiter whose index is committed already. */
-void leader_await_commit(struct shard *shard, struct leader *leader, struct log_waiter *waiter) {
+void leader_await_commit(struct shard *shard, struct leader *leader, struct waiter *waiter) {
     ENSURE(leader->role == LEADER_SERVES && !list_node_linked(&waiter->link));
     waiter->index = leader_log(leader)->head.index;
     waiter->probe = 0;
@@ -113,7 +113,7 @@ void leader_await_commit(struct shard *shard, struct leader *leader, struct log_
     term_schedule(shard, leader);
 }
 
-void leader_await_confirmation(struct shard *shard, struct leader *leader, struct log_waiter *waiter) {
+void leader_await_confirmation(struct shard *shard, struct leader *leader, struct waiter *waiter) {
     ENSURE(leader->role == LEADER_SERVES);
     begin_waiting(shard, leader);
     leader->news |= NEWS_QUESTION;
@@ -191,7 +191,7 @@ static void serve_if_recovered(struct shard *shard, struct leader *leader) {
         ENSURE(leader->commit == leader_log(leader)->head.index);
         shard->leaders->host->begin_term(shard, leader);
         term_set_role(shard, leader, LEADER_SERVES);
-        term_call_waiters(shard, &leader->awaiting_term, true);
+        waiters_wake(shard, &leader->awaiting_term, true);
     }
 }
 
@@ -273,11 +273,11 @@ static void advance_retired(struct shard *shard, struct leader *leader) {
 
 /* A waiter that is called may add others, or end the term. */
 static void call_reached(struct shard *shard, struct leader *leader, struct list *waiters) {
-    struct log_waiter *waiter;
-    while ((waiter = ITEM_OF(list_first(waiters), struct log_waiter, link)) != NULL &&
-           waiter->index <= leader->commit && waiter->probe <= leader->confirmed) {
+    struct waiter *waiter;
+    while ((waiter = ITEM_OF(list_first(waiters), struct waiter, link)) != NULL && waiter->index <= leader->commit &&
+           waiter->probe <= leader->confirmed) {
         list_remove(&waiter->link);
-        waiter->on_end(shard, waiter, true);
+        waiter->wake(shard, waiter, true);
     }
 }
 

@@ -42,9 +42,9 @@ uint64_t leader_append(struct shard *shard, struct leader *leader, const struct 
 uint64_t leader_append_unsynced(struct shard *shard, struct leader *leader, const struct log_change *change);
 uint64_t leader_append_encoded(struct shard *shard, struct leader *leader, struct view change, bool is_unsynced);
 /* Waits until all that the log has now is committed. */
-void leader_await_commit(struct shard *shard, struct leader *leader, struct log_waiter *waiter);
+void leader_await_commit(struct shard *shard, struct leader *leader, struct waiter *waiter);
 /* Waits until a majority has confirmed the term. The waiter may be NULL. */
-void leader_await_confirmation(struct shard *shard, struct leader *leader, struct log_waiter *waiter);
+void leader_await_confirmation(struct shard *shard, struct leader *leader, struct waiter *waiter);
 /* Whether the leader and that member are a majority, and the log's time is committed. */
 bool leader_can_be_confirmed_by(const struct shard *shard, const struct leader *leader, struct member_index member);
 /* Retires the log's present entries as soon as possible, and brings every follower up to date. */

@@ -82,15 +82,6 @@ void term_schedule(struct shard *shard, struct leader *leader) {
     acceptors_schedule(shard);
 }
 
-void term_call_waiters(struct shard *shard, struct list *waiters, bool has_succeeded) {
-    struct list taken;
-    list_init(&taken);
-    list_append(&taken, waiters);
-    LIST_DRAIN (struct log_waiter, waiter, link, &taken) {
-        waiter->on_end(shard, waiter, has_succeeded);
-    }
-}
-
 void term_send_notice(struct shard *shard, struct member_index to, struct partition partition, enum ballot_kind kind) {
     struct buffer *output = lane_output(shard, to, partition, 0);
     if (output != NULL) {
@@ -108,7 +99,7 @@ void term_stand(struct shard *shard, struct partition partition) {
     }
 }
 
-void leader_await_term(struct shard *shard, struct partition partition, struct log_waiter *waiter) {
+void leader_await_term(struct shard *shard, struct partition partition, struct waiter *waiter) {
     term_stand(shard, partition);
     struct leader *leader = leader_find(shard, partition);
     ENSURE(leader->role < LEADER_SERVES);
@@ -179,9 +170,9 @@ void term_finish(struct shard *shard, struct leader *leader) {
     list_remove_if_linked(&leader->busy);
     list_remove_if_linked(&leader->retiring);
     term_set_current(shard, leader, false);
-    term_call_waiters(shard, &leader->awaiting_commit, false);
-    term_call_waiters(shard, &leader->awaiting_confirmation, false);
-    term_call_waiters(shard, &leader->awaiting_term, false);
+    waiters_wake(shard, &leader->awaiting_commit, false);
+    waiters_wake(shard, &leader->awaiting_confirmation, false);
+    waiters_wake(shard, &leader->awaiting_term, false);
     shard->leaders->host->end_term(shard, leader);
     ENSURE(list_empty(&leader->awaiting_commit) && list_empty(&leader->awaiting_confirmation) &&
            list_empty(&leader->awaiting_term));

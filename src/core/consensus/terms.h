@@ -17,6 +17,7 @@
 
 #include "consensus/acceptor.h"
 #include "consensus/voters.h"
+#include "shared/waiter.h"
 #include "shared/storage.h"
 #include "wire/vote_message.h"
 
@@ -33,14 +34,6 @@ enum leader_role {
 
 /* Neither an election nor a log gets longer than this many deadlines without progress. */
 enum { TERM_PATIENCE_DEADLINES = 4 };
-
-/* It is cancelled by removing its link. `on_end` gets false if the term has ended first, or has not begun. */
-struct log_waiter {
-    struct list_node link;
-    uint64_t index; /* that must be committed */
-    uint64_t probe; /* that a majority must answer; or 0 */
-    void (*on_end)(struct shard *shard, struct log_waiter *waiter, bool has_succeeded);
-};
 
 /* One ballot of a candidate, and the sets of its voters (election.h). */
 struct ballot_round {
@@ -160,7 +153,7 @@ bool leader_serves(const struct shard *shard, struct partition partition);
 bool leader_may_serve(const struct shard *shard, struct partition partition);
 bool leader_is_current(const struct shard *shard, struct partition partition);
 /* For a replica that may serve but does not. It starts an election if none is in progress. */
-void leader_await_term(struct shard *shard, struct partition partition, struct log_waiter *waiter);
+void leader_await_term(struct shard *shard, struct partition partition, struct waiter *waiter);
 /* Ends the term, because this replica has lost data. */
 void leader_depose(struct shard *shard, struct partition partition);
 /* Resigns, and leaves the partition to the other replicas for a while. */
@@ -193,7 +186,6 @@ void term_hand_over(struct shard *shard, struct leader *leader);
 /* Call it when this replica's promise may have grown. The leader may be NULL. */
 void term_end_if_outdated(struct shard *shard, struct leader *leader);
 void term_finish(struct shard *shard, struct leader *leader);
-void term_call_waiters(struct shard *shard, struct list *waiters, bool has_succeeded);
 void term_send_notice(struct shard *shard, struct member_index to, struct partition partition, enum ballot_kind kind);
 
 #endif

@@ -20,8 +20,8 @@
 
 /* ---- terms ---- */
 
-static void on_term(struct shard *shard, struct log_waiter *waiter, bool has_succeeded) {
-    struct request *request = CONTAINER_OF(waiter, struct request, agreement.waiter);
+static void on_term(struct shard *shard, struct waiter *waiter, bool has_succeeded) {
+    struct request *request = CONTAINER_OF(waiter, struct request, waiter);
     request->has_yielded = true;
     if (has_succeeded && request->operation.kind == OPERATION_MERGE) {
         merge_write_begin(shard, request);
@@ -33,8 +33,8 @@ static void on_term(struct shard *shard, struct log_waiter *waiter, bool has_suc
 }
 
 void agreement_await_term(struct shard *shard, struct request *request) {
-    request->agreement.waiter.on_end = on_term;
-    leader_await_term(shard, request->partition, &request->agreement.waiter);
+    request->waiter.wake = on_term;
+    leader_await_term(shard, request->partition, &request->waiter);
 }
 
 /* A request that needs no leader can have the key when a term begins. It ends, unless it only waits for W nodes. */
@@ -89,7 +89,7 @@ static void end_with_term(struct shard *shard, const struct leader *leader, stru
     }
     if (request->state == REQUEST_COMMITTING || request->agreement.awaits_copies) {
         request->agreement.needs_no_lock = true;
-        LIST_FOR_EACH (struct request, follower, waiting, &request->write.followers) {
+        LIST_FOR_EACH (struct request, follower, waiter.link, &request->write.followers) {
             follower->agreement.needs_no_lock = true;
         }
         request_unlock(shard, request);
@@ -140,8 +140,8 @@ static void restart_after_upkeep(struct shard *shard, struct request *request) {
                                      .deadline_ms = shard->options.deadline_ms};
     const struct operation operation = request_remaining_operation(shard, request);
     struct request *again = request_new(shard, &operation, &request->origin, request->partition);
-    again->agreement.waiter.on_end = on_term;
-    leader_await_confirmation(shard, leader_find(shard, request->partition), &again->agreement.waiter);
+    again->waiter.wake = on_term;
+    leader_await_confirmation(shard, leader_find(shard, request->partition), &again->waiter);
     request_queue_again(shard,
                         request_new(shard, &upkeep, &(struct origin){.kind = ORIGIN_NOBODY}, request->partition));
     request_leave(shard, request);
@@ -212,7 +212,7 @@ void agreement_propose(struct shard *shard, struct request *request, struct view
     request->agreement.judged_at = request_wall(shard, request);
     attempts_pass_horizon(shard, leader_log(leader)->head.floor);
     open_own_attempt(shard, request);
-    LIST_FOR_EACH (struct request, follower, waiting, &request->write.followers) {
+    LIST_FOR_EACH (struct request, follower, waiter.link, &request->write.followers) {
         open_own_attempt(shard, follower);
     }
     const bool has_replies = leader_keeps_replies(shard, leader) && commit_is_enough(shard, request);
@@ -316,12 +316,19 @@ enum storage_status agreement_merge(struct shard *shard, const struct log_entry 
     return status;
 }
 
+/* A request that has spent most of its deadline in a queue would otherwise be in doubt right away. */
+static bool has_just_left_queue(const struct shard *shard, const struct request *request) {
+    return request->was_queued && !request->agreement.is_part && request->origin.kind != ORIGIN_NOBODY &&
+           !shard_has_elapsed(shard, request->read.began, shard->options.deadline_ms);
+}
+
 /* A large entry takes time to send, and a long task to merge. Extra copies have a deadline of their own. */
 void agreement_on_deadline(struct shard *shard, struct request *request) {
     const uint64_t limit_ms =
         request->operation.deadline_ms + 2 * (request->write.task_ms + progress_pace_ms(request->agreement.bytes));
     const bool is_at_work = !shard_has_elapsed(shard, request->begun, limit_ms);
-    const bool may_wait = request->agreement.awaits_copies || speed_excuses_delay(shard, request->begun, limit_ms);
+    const bool may_wait = request->agreement.awaits_copies || has_just_left_queue(shard, request) ||
+                          speed_excuses_delay(shard, request->begun, limit_ms);
     if (is_at_work || progress_is_back(shard->progress, shard_now(shard)) ||
         (may_wait && shard_now(shard).ns < request_ends_at(shard, request).ns)) {
         progress_report(shard, &request->origin, is_at_work ? PROGRESS_WORK : PROGRESS_WAITING, 0);

@@ -415,8 +415,8 @@ static void apply_followers(struct shard *shard, struct batch *batch) {
             return;
         }
         timers_cancel(&shard->timers, &follower->deadline.timer);
-        list_remove(&follower->waiting);
-        list_push_back(&leader->write.followers, &follower->waiting);
+        list_remove(&follower->waiter.link);
+        list_push_back(&leader->write.followers, &follower->waiter.link);
         shard->coordinator->followers++;
         attempt = attempt_exists(attempt) ? attempt : &follower->operation.attempt;
         follower = next;

@@ -31,14 +31,14 @@ enum { SLOW_DEADLINE_DIVISOR = 4 };
 
 static alarm_handler on_hedge, on_next_step;
 static parked_handler on_loaded;
-static woken_clients_handler on_woken_served;
+static wake_function on_version;
 
 void coordinator_init(struct shard *shard) {
     static const struct leader_host host = {agreement_merge, agreement_ship, agreement_begin_term, agreement_end_term};
     struct coordinator *coordinator = shard->coordinator;
     map_init(&coordinator->requests, 1024);
     map_init(&coordinator->key_locks, 64);
-    write_turns_init(shard, request_queue_again);
+    write_turns_init(shard);
     map_init(&coordinator->retired_actors, 16);
     pool_init(&coordinator->request_pool, sizeof(struct request), 64);
     pool_init(&coordinator->key_lock_pool, sizeof(struct key_lock), 32);
@@ -47,17 +47,17 @@ void coordinator_init(struct shard *shard) {
     list_init(&coordinator->locked);
     list_init(&coordinator->deferred);
     list_init(&coordinator->throttled);
-    list_init(&coordinator->unversioned);
+    list_init(&shard->awaiting_versions);
     list_init(&coordinator->contended);
     coordinator->by_partition = ARENA_ARRAY(&shard->permanent, struct list, ring_partition_count(shard->ring));
     for (size_t partition = 0; partition < ring_partition_count(shard->ring); partition++) {
         list_init(&coordinator->by_partition[partition]);
     }
     coordinator->next_step.ring = on_next_step;
-    coordinator->handlers = (struct request_handlers){timeouts_on_deadline, on_hedge, on_loaded, agreement_propose,
-                                                      agreement_awaits_expiries};
+    coordinator->handlers = (struct request_handlers){
+        timeouts_on_deadline, on_hedge, on_loaded, on_version, agreement_propose, agreement_awaits_expiries};
     coordinator->hedge_credit = HEDGE_CREDIT_MAX;
-    woken_clients_init(shard->woken_clients, on_woken_served);
+    woken_clients_init(shard->woken_clients);
     logs_init(shard, &host);
 }
 
@@ -256,23 +256,9 @@ void coordinator_on_stored(struct shard *shard, uint64_t id, bool is_durable) {
     }
 }
 
-/* A silent client may have left its item in the list. */
-static void on_woken_served(struct shard *shard, struct view key, uint32_t silent, struct list *requests) {
-    struct list_node *node;
-    waits_wake(shard, key, silent);
-    while ((node = list_take_first(requests)) != NULL) {
-        request_queue_again(shard, CONTAINER_OF(node, struct request, waiting));
-    }
-}
-
-void coordinator_retry_versions(struct shard *shard) {
-    struct list waiting;
-    struct list_node *node;
-    list_init(&waiting);
-    list_append(&waiting, &shard->coordinator->unversioned);
-    while ((node = list_take_first(&waiting)) != NULL) {
-        request_continue(shard, CONTAINER_OF(node, struct request, waiting));
-    }
+static void on_version(struct shard *shard, struct waiter *waiter, bool has_happened) {
+    (void)has_happened;
+    request_continue(shard, CONTAINER_OF(waiter, struct request, waiter));
 }
 
 static struct participant *find_asked(struct request *request, struct member_index member) {

@@ -47,8 +47,6 @@ void coordinator_on_stored(struct shard *shard, uint64_t id, bool is_durable);
 void coordinator_tick(struct shard *shard);
 /* A connection to the member has ended or fallen silent. */
 void coordinator_peer_lost(struct shard *shard, struct member_index member);
-/* Continues the requests that wait for a timestamp. Those that still cannot get one wait again. */
-void coordinator_retry_versions(struct shard *shard);
 
 /* ---- questions ---- */
 

@@ -8,6 +8,7 @@
 #include "base/pool.h"
 #include "replica/parking.h"
 #include "shared/alarm.h"
+#include "shared/waiter.h"
 #include "version/clock.h"
 
 enum { CACHE_WRITE_BUCKETS = 4096, UNLOCKED_WRITE_BUCKETS = 1024 };
@@ -38,6 +39,7 @@ struct request_handlers {
     alarm_handler *on_deadline;
     alarm_handler *on_hedge;
     parked_handler *on_loaded;
+    wake_function *on_version;
     /* agreement_propose() and agreement_awaits_expiries(), which begin other requests. */
     void (*propose)(struct shard *shard, struct request *request, struct view delta, struct hybrid_time latest);
     bool (*awaits_expiries)(struct shard *shard, struct request *request, const struct object *object);
@@ -60,9 +62,8 @@ struct coordinator {
     struct oldest_requests oldest; /* as last found */
 
     /* Requests that are waiting, in order of arrival. */
-    struct list deferred;    /* for a later step */
-    struct list throttled;   /* for other large values to be written */
-    struct list unversioned; /* for a timestamp */
+    struct list deferred;  /* for a later step */
+    struct list throttled; /* for other large values to be written */
     struct alarm next_step;
     size_t confirming_bytes; /* of the results that wait for a round */
     uint64_t large_bytes;    /* of the large values that are being written */
@@ -70,7 +71,6 @@ struct coordinator {
     struct map key_locks;  /* by hash of key */
     struct list contended; /* those of them that a request has had to queue for */
     struct map write_turns;
-    void (*after_write_turn)(struct shard *shard, struct request *request);
     struct pool key_lock_pool;
     struct map retired_actors; /* by hash of key */
     struct pool retired_actor_pool;

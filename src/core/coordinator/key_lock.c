@@ -149,11 +149,11 @@ void key_lock_queue(struct shard *shard, struct key_lock *lock, struct request *
                                      ? first_younger(lock, operation->first_try)
                                      : NULL;
     if (key_lock_may_read_stale(operation, request_find(shard, lock->holder))) {
-        list_push_front(&lock->queue, &request->waiting);
+        list_push_front(&lock->queue, &request->waiter.link);
     } else if (next != NULL) {
-        list_insert_after(next->waiting.previous, &request->waiting);
+        list_insert_after(next->waiter.link.previous, &request->waiter.link);
     } else {
-        list_push_back(&lock->queue, &request->waiting);
+        list_push_back(&lock->queue, &request->waiter.link);
     }
     if (!list_node_linked(&lock->contended)) {
         list_push_back(&shard->coordinator->contended, &lock->contended);
@@ -161,8 +161,8 @@ void key_lock_queue(struct shard *shard, struct key_lock *lock, struct request *
 }
 
 struct request *key_lock_next_queued(const struct key_lock *lock, const struct request *previous) {
-    return ITEM_OF(previous == NULL ? list_first(&lock->queue) : list_next(&lock->queue, &previous->waiting),
-                   struct request, waiting);
+    return ITEM_OF(previous == NULL ? list_first(&lock->queue) : list_next(&lock->queue, &previous->waiter.link),
+                   struct request, waiter.link);
 }
 
 static bool waits_without_locks(const struct request *request) {
@@ -183,10 +183,10 @@ struct request *key_lock_take_next(struct key_lock *lock) {
         const bool is_older = waits_without_locks(queued) && queued->operation.lock.age < oldest->operation.lock.age;
         oldest = is_older ? queued : oldest;
     }
-    list_remove(&first->waiting);
+    list_remove(&first->waiter.link);
     if (oldest != first) {
-        list_insert_after(&oldest->waiting, &first->waiting);
-        list_remove(&oldest->waiting);
+        list_insert_after(&oldest->waiter.link, &first->waiter.link);
+        list_remove(&oldest->waiter.link);
     }
     return oldest;
 }
@@ -206,8 +206,8 @@ void key_lock_take_passing_reads(struct key_lock *lock, const struct request *ho
         }
         if (lets_all_pass ? key_lock_may_pass_transaction(&queued->operation)
                           : is_unaffected(&queued->operation, holder)) {
-            list_remove(&queued->waiting);
-            list_push_back(ret_reads, &queued->waiting);
+            list_remove(&queued->waiter.link);
+            list_push_back(ret_reads, &queued->waiter.link);
         }
     }
 }
@@ -219,8 +219,8 @@ void key_lock_put_transactions_last(struct key_lock *lock) {
     for (struct request *queued = key_lock_next_queued(lock, NULL); queued != NULL; queued = next) {
         next = key_lock_next_queued(lock, queued);
         if (queued->operation.kind == OPERATION_LOCK) {
-            list_remove(&queued->waiting);
-            list_push_back(&transactions, &queued->waiting);
+            list_remove(&queued->waiter.link);
+            list_push_back(&transactions, &queued->waiter.link);
         }
     }
     list_append(&lock->queue, &transactions);

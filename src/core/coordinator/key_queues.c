@@ -42,14 +42,16 @@ static bool is_first_transaction(const struct shard *shard, const struct request
     return first == request;
 }
 
-/* The first transaction in a queue stays for as long as it can, or single writes could keep all from the lock. A
- * module of this shard has a time limit of its own, so its request stays too. */
+/* A transaction needs time for its other locks and its commit, and a script may become one. But the first transaction
+ * in a queue stays, or single writes could keep all from the lock. A module of this shard has a time limit of its own.
+ */
 static bool is_due_back(const struct shard *shard, const struct request *request, uint32_t left_ms) {
     enum { LAST_MOMENT_MS = 3 * HEARTBEAT_MS / 2 };
     if (request->operation.kind == OPERATION_LOCK) {
         return left_ms <= LAST_MOMENT_MS || !is_first_transaction(shard, request);
     }
-    return request->origin.kind == ORIGIN_CLIENT || request->origin.kind == ORIGIN_MESSAGE;
+    return (request->origin.kind == ORIGIN_CLIENT || request->origin.kind == ORIGIN_MESSAGE) &&
+           (request->operation.kind == OPERATION_PROGRAM || left_ms <= shard->options.deadline_ms / 6);
 }
 
 static bool has_waited_long(const struct shard *shard, const struct request *request) {
@@ -78,7 +80,7 @@ void key_queues_tick(struct shard *shard) {
     uint64_t *ids = NULL;
     size_t count = 0;
     LIST_FOR_EACH (const struct key_lock, lock, contended, &shard->coordinator->contended) {
-        LIST_FOR_EACH (const struct request, request, waiting, &lock->queue) {
+        LIST_FOR_EACH (const struct request, request, waiter.link, &lock->queue) {
             if (has_waited_long(shard, request)) {
                 ids = arena_grow(&shard->scratch, ids, count, sizeof(*ids));
                 ids[count++] = request->id;

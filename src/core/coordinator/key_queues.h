@@ -7,7 +7,7 @@
  * - an earlier holder has finished in time since the request arrived, or
  * - the holder is no transaction, and its size or a saturated shard explains its delay (links/speed.h).
  *
- * That happens after a quarter of the deadline, so a request that gets the lock still has time to commit. A transaction
+ * A single command is returned shortly before its deadline, and a transaction after a quarter of it. A transaction
  * takes its new deadline when it has given up its other locks (transactions/lock_leases.h).
  *
  * Behind a long script, a request gets BUSY. It gets that before its deadline, so that a node which has forwarded it

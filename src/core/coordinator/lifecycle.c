@@ -111,7 +111,13 @@ static void postpone(struct shard *shard, struct request *request, enum request_
         key_lock_acquire(shard, request);
     }
     request->state = state;
-    list_push_back(list, &request->waiting);
+    list_push_back(list, &request->waiter.link);
+}
+
+/* Other requests have gone first. */
+static void on_turn(struct shard *shard, struct waiter *waiter, bool has_happened) {
+    (void)has_happened;
+    request_queue_again(shard, CONTAINER_OF(waiter, struct request, waiter));
 }
 
 void request_enter(struct shard *shard, struct request *request) {
@@ -123,7 +129,7 @@ void request_enter(struct shard *shard, struct request *request) {
     struct list *behind_woken = woken_clients_queue(shard, &request->operation);
     if (behind_woken != NULL) {
         request->has_yielded = true;
-        list_push_back(behind_woken, &request->waiting);
+        waiter_wait(&request->waiter, behind_woken, on_turn);
     } else if (is_large && (!list_empty(&coordinator->throttled) || !has_room_for_large(coordinator, request))) {
         postpone(shard, request, REQUEST_THROTTLED, &coordinator->throttled);
     } else if (is_large) {
@@ -138,7 +144,7 @@ void request_enter(struct shard *shard, struct request *request) {
 }
 
 void request_queue_or_enter(struct shard *shard, struct request *request, struct key_lock *lock) {
-    const enum turn_verdict verdict = write_turns_judge(shard, request);
+    const enum turn_verdict verdict = write_turns_judge(shard, request, on_turn);
     if (verdict == TURN_REFUSES) {
         request_finish_with(shard, request, OUTCOME_UNCHANGED, "");
     }
@@ -202,7 +208,7 @@ bool request_is_local(const struct request *request) {
 /* The deadline starts again, because the request was waiting behind work that made progress. */
 static void start_postponed(struct shard *shard, struct request *request) {
     struct instant promised_until = request->version_until;
-    list_remove(&request->waiting);
+    list_remove(&request->waiter.link);
     request->state = REQUEST_QUEUED;
     request->queued_us += waited_us(shard, request);
     request_set_deadline(shard, request, request->operation.deadline_ms, 0);
@@ -223,7 +229,7 @@ static void start_throttled(struct shard *shard) {
     struct coordinator *coordinator = shard->coordinator;
     struct list_node *node;
     while ((node = list_first(&coordinator->throttled)) != NULL) {
-        struct request *request = CONTAINER_OF(node, struct request, waiting);
+        struct request *request = CONTAINER_OF(node, struct request, waiter.link);
         if (!has_room_for_large(coordinator, request)) {
             return;
         }
@@ -235,7 +241,7 @@ static void start_throttled(struct shard *shard) {
 void request_start_deferred(struct shard *shard) {
     struct list_node *node;
     while ((node = list_first(&shard->coordinator->deferred)) != NULL) {
-        struct request *request = CONTAINER_OF(node, struct request, waiting);
+        struct request *request = CONTAINER_OF(node, struct request, waiter.link);
         if (must_defer(shard, request)) {
             await_next_step(shard);
             return;
@@ -257,7 +263,7 @@ void request_start_passing_reads(struct shard *shard, struct view key) {
         holder->state == REQUEST_LOCKED && woken_clients_are_alone(shard) && waits_has_any(shard, key);
     key_lock_take_passing_reads(key_lock_find(shard, key), holder, only_overdue, &reads);
     while ((node = list_take_first(&reads)) != NULL) {
-        request_enter(shard, CONTAINER_OF(node, struct request, waiting));
+        request_enter(shard, CONTAINER_OF(node, struct request, waiter.link));
     }
 }
 
@@ -265,7 +271,7 @@ void request_start_passing_reads(struct shard *shard, struct view key) {
 void request_end_commit_wait(struct shard *shard, struct request *request) {
     const struct request *holder = key_lock_holder(shard, request->operation.key);
     if (holder != NULL && (key_lock_lets_reads_pass(holder) || key_lock_may_read_stale(&request->operation, holder))) {
-        list_remove(&request->waiting);
+        list_remove(&request->waiter.link);
         request_enter(shard, request);
     }
 }
@@ -311,7 +317,7 @@ static struct view release(struct shard *shard, struct request *request) {
     if (holds_key) {
         release_key(shard, key, is_in_time);
     }
-    LIST_DRAIN (struct request, transaction, waiting, &yielding) {
+    LIST_DRAIN (struct request, transaction, waiter.link, &yielding) {
         request_queue_again(shard, transaction);
     }
     return key;
@@ -392,7 +398,7 @@ static void answer(struct shard *shard, struct request *request, struct result r
 }
 
 void request_finish_followers(struct shard *shard, struct request *leader, const struct result *result) {
-    LIST_DRAIN (struct request, follower, waiting, &leader->write.followers) {
+    LIST_DRAIN (struct request, follower, waiter.link, &leader->write.followers) {
         const struct result own = outcome_is_good(result->outcome) ? request_kept_reply(follower) : *result;
         follower->write.receipts = leader->write.receipts;
         follower->read.sole_holder = leader->read.sole_holder;
@@ -418,8 +424,8 @@ static bool sender_confirms(const struct shard *shard, const struct request *req
                                       request->origin.source.lane->peer->member);
 }
 
-static void on_confirmed(struct shard *shard, struct log_waiter *waiter, bool has_succeeded) {
-    struct request *request = CONTAINER_OF(waiter, struct request, agreement.waiter);
+static void on_confirmed(struct shard *shard, struct waiter *waiter, bool has_succeeded) {
+    struct request *request = CONTAINER_OF(waiter, struct request, waiter);
     struct reader reader = reader_of(blob_view(&request->agreement.result));
     struct result result;
     if (!has_succeeded) {
@@ -441,7 +447,7 @@ static void enter_confirming(struct shard *shard, struct request *request, struc
     shard->coordinator->confirming_bytes += request->agreement.result.size;
     request->state = REQUEST_CONFIRMING;
     request->agreement.phase = AGREEMENT_CONFIRMING;
-    request->agreement.waiter.on_end = on_confirmed;
+    request->waiter.wake = on_confirmed;
     timers_cancel(&shard->timers, &request->hedge.timer);
     if (!timer_is_scheduled(&request->deadline.timer)) {
         timers_schedule(&shard->timers, &request->deadline.timer,
@@ -459,9 +465,9 @@ static void confirm(struct shard *shard, struct request *request, struct result 
     result_encode(&encoded, &result);
     if (result.is_logged) {
         repeats_log_reply(shard, leader, &request->operation.attempt, &result);
-        leader_await_commit(shard, leader, &request->agreement.waiter);
+        leader_await_commit(shard, leader, &request->waiter);
     } else {
-        leader_await_confirmation(shard, leader, &request->agreement.waiter);
+        leader_await_confirmation(shard, leader, &request->waiter);
     }
     request_finish_followers(shard, request, &result);
     enter_confirming(shard, request, buffer_view(&encoded));
@@ -480,7 +486,7 @@ static void answer_known_attempt(struct shard *shard, struct request *request) {
     enter_confirming(shard, request, receipt->body);
     request->agreement.has_receipt = true;
     request->write.has_no_op = write_scope_is_all_regions(shard, &request->operation); /* it ships the key first */
-    leader_await_commit(shard, leader, &request->agreement.waiter);
+    leader_await_commit(shard, leader, &request->waiter);
     request_unlock(shard, request);
 }
 
@@ -514,7 +520,7 @@ void request_await_copies(struct shard *shard, struct request *request) {
     ENSURE(request->state == REQUEST_AGREEING && request->holds_key);
     request->agreement.awaits_copies = request->agreement.needs_no_lock = true;
     publish_early(shard, request);
-    LIST_FOR_EACH (struct request, follower, waiting, &request->write.followers) {
+    LIST_FOR_EACH (struct request, follower, waiter.link, &request->write.followers) {
         publish_early(shard, follower);
     }
     if (request->write.arrivals > 0) {

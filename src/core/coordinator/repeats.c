@@ -45,7 +45,7 @@ static void add_receipt(struct shard *shard, const struct request *first, const 
 struct view repeats_receipts(struct shard *shard, const struct request *request, bool has_replies) {
     buffer_clear(&shard->attempts->receipts);
     add_receipt(shard, request, request, has_replies);
-    LIST_FOR_EACH (const struct request, follower, waiting, &request->write.followers) {
+    LIST_FOR_EACH (const struct request, follower, waiter.link, &request->write.followers) {
         add_receipt(shard, request, follower, has_replies);
     }
     return buffer_view(&shard->attempts->receipts);

@@ -144,8 +144,7 @@ void request_free(struct shard *shard, struct request *request) {
     map_remove(&coordinator->requests, &request->node);
     list_remove(&request->active);
     list_remove(&request->in_partition);
-    list_remove_if_linked(&request->waiting);
-    list_remove_if_linked(&request->agreement.waiter.link);
+    list_remove_if_linked(&request->waiter.link);
     if (request->agreement.result.size > 0) {
         blob_give(&shard->blobs, &request->agreement.result);
     }
@@ -191,7 +190,7 @@ void request_await_disk(struct shard *shard, struct request *request, enum reque
 void request_await_timestamp(struct shard *shard, struct request *request) {
     ENSURE(request->wait == WAIT_NONE);
     request->wait = WAIT_TIMESTAMP;
-    list_push_back(&shard->coordinator->unversioned, &request->waiting);
+    waiter_wait(&request->waiter, &shard->awaiting_versions, shard->coordinator->handlers.on_version);
 }
 
 void request_keep(struct shard *shard, struct blob *blob, struct view bytes) {

@@ -160,7 +160,6 @@ enum agreement_phase {
 
 struct request_agreement {
     enum agreement_phase phase;
-    struct log_waiter waiter;
     struct open_attempt *attempt; /* of a client of this node; or NULL */
     struct wall_time judged_at;   /* PROPOSED: when it was applied */
     uint64_t index;               /* PROPOSED: of the change that has added its entry */
@@ -176,7 +175,7 @@ struct request {
     struct map_node node;    /* in coordinator.requests */
     struct list_node active; /* in coordinator.active or coordinator.locked */
     struct list_node in_partition;
-    struct list_node waiting; /* in one list of waiting requests, or among a leader's followers */
+    struct waiter waiter; /* for an event, in a queue, or among the followers of a batch */
     struct alarm deadline;
     struct alarm hedge;
     uint64_t id;

@@ -39,11 +39,9 @@ static void schedule(struct shard *shard, const struct operation *operation, con
     timers_schedule(&shard->timers, &try->alarm.timer, instant_after_ms(shard_now(shard), pause_ms));
 }
 
-static bool renew(struct shard *shard, struct operation *operation, struct instant began, uint32_t pause_ms) {
-    const uint32_t distance_ms =
-        write_scope_distance_ms(shard, operation, region_serving(region_choose(shard, operation)),
-                                ring_partition_of_key(shard->ring, operation->key));
-    return deadline_renew(shard, operation, began, pause_ms, distance_ms);
+static uint32_t distance_of(struct shard *shard, const struct operation *operation) {
+    return write_scope_distance_ms(shard, operation, region_serving(region_choose(shard, operation)),
+                                   ring_partition_of_key(shard->ring, operation->key));
 }
 
 /* ---- from a key's queue ---- */
@@ -53,11 +51,16 @@ static bool queue_again(struct shard *shard, struct operation again, const struc
                         struct instant began) {
     const uint64_t waited_ms = (shard_now(shard).ns - began.ns) / NS_PER_MS;
     deadline_add_work(shard, &again, began, retry == RETRY_BEHIND_WORK ? waited_ms : 0);
+    const uint32_t distance_ms = distance_of(shard, &again);
+    if (distance_ms > 0) { /* the trip back was no time in the queue */
+        (void)deadline_add_distance(shard, &again, began,
+                                    instant_after_ms(deadline_end(shard, &again, began), distance_ms));
+    }
     if (origin->kind != ORIGIN_CLIENT) {
         again.deadline_ms -= (uint32_t)min_u64(waited_ms, again.deadline_ms);
     }
     if (again.deadline_ms == 0 || again.stamp_ms != 0 ||
-        (origin->kind == ORIGIN_CLIENT && !renew(shard, &again, began, 0))) {
+        (origin->kind == ORIGIN_CLIENT && !deadline_renew(shard, &again, began, 0, distance_ms))) {
         return false;
     }
     schedule(shard, &again, origin, 0);
@@ -96,9 +99,10 @@ static bool may_succeed_later(const struct shard *shard, const struct operation 
 
 bool retries_take_failure(struct shard *shard, const struct operation *operation, const struct origin *origin,
                           const struct result *result, struct instant began) {
-    const enum retry retry = retry_of(result);
-    if (retry == RETRY_NEVER || retry == RETRY_REDIRECTED || origin->kind == ORIGIN_MESSAGE ||
-        operation_place(operation) != PLACE_COORDINATOR || operation_is(operation, TRAIT_SLEEPS)) {
+    /* A redirect gets here only if the router has had no time left to follow it. */
+    const enum retry retry = retry_of(result) == RETRY_REDIRECTED ? RETRY_IF_DISTURBED : retry_of(result);
+    if (retry == RETRY_NEVER || origin->kind == ORIGIN_MESSAGE || operation_place(operation) != PLACE_COORDINATOR ||
+        operation_is(operation, TRAIT_SLEEPS)) {
         return false;
     }
     if (retry == RETRY_IN_QUEUE || retry == RETRY_BEHIND_WORK) {
@@ -106,7 +110,7 @@ bool retries_take_failure(struct shard *shard, const struct operation *operation
     }
     struct operation again = *operation;
     if (origin->kind != ORIGIN_CLIENT || !may_succeed_later(shard, operation, retry) ||
-        !renew(shard, &again, began, RETRY_PAUSE_MS)) {
+        !deadline_renew(shard, &again, began, RETRY_PAUSE_MS, distance_of(shard, operation))) {
         return false;
     }
     again.retries++;

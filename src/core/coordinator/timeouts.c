@@ -46,7 +46,7 @@ static bool phase_makes_progress(struct shard *shard, const struct request *requ
 /* The followers of a batch have no timers, and end with its leader. */
 static bool has_reached_end(const struct shard *shard, const struct request *request) {
     uint64_t end_ns = request_ends_at(shard, request).ns;
-    LIST_FOR_EACH (const struct request, follower, waiting, &request->write.followers) {
+    LIST_FOR_EACH (const struct request, follower, waiter.link, &request->write.followers) {
         end_ns = min_u64(end_ns, request_ends_at(shard, follower).ns);
     }
     return shard_now(shard).ns >= end_ns;

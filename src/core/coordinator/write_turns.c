@@ -33,9 +33,7 @@ static const struct request *first_single_write(const struct key_lock *lock) {
 static void end_turn(struct shard *shard, struct alarm *alarm) {
     struct write_turn *turn = CONTAINER_OF(alarm, struct write_turn, end);
     map_remove(&shard->coordinator->write_turns, &turn->node);
-    LIST_DRAIN (struct request, request, waiting, &turn->parked) {
-        shard->coordinator->after_write_turn(shard, request);
-    }
+    waiters_wake(shard, &turn->parked, true);
     heap_give(turn);
 }
 
@@ -59,15 +57,15 @@ void write_turns_on_unlock(struct shard *shard, const struct request *holder, st
         return;
     }
     begin_turn(shard, key, write->begun);
-    LIST_FOR_EACH_SAFE (struct request, queued, waiting, &lock->queue) {
+    LIST_FOR_EACH_SAFE (struct request, queued, waiter.link, &lock->queue) {
         if (takes_turns(queued)) {
-            list_remove(&queued->waiting);
-            list_push_back(yielding, &queued->waiting);
+            list_remove(&queued->waiter.link);
+            list_push_back(yielding, &queued->waiter.link);
         }
     }
 }
 
-enum turn_verdict write_turns_judge(struct shard *shard, struct request *request) {
+enum turn_verdict write_turns_judge(struct shard *shard, struct request *request, wake_function *wake) {
     struct write_turn *turn = takes_turns(request) ? find_turn(shard, request->operation.key) : NULL;
     if (turn == NULL) {
         return TURN_ADMITS;
@@ -76,12 +74,11 @@ enum turn_verdict write_turns_judge(struct shard *shard, struct request *request
     if (!request->operation.lock.may_wait) {
         return TURN_REFUSES;
     }
-    list_push_back(&turn->parked, &request->waiting);
+    waiter_wait(&request->waiter, &turn->parked, wake);
     return TURN_PARKS;
 }
 
-void write_turns_init(struct shard *shard, void (*arrive)(struct shard *shard, struct request *request)) {
-    shard->coordinator->after_write_turn = arrive;
+void write_turns_init(struct shard *shard) {
     map_init(&shard->coordinator->write_turns, 0);
 }
 

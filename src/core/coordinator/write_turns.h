@@ -15,8 +15,7 @@
 
 #include "coordinator/request.h"
 
-/* `arrive` gets each parked transaction when its wait is over. */
-void write_turns_init(struct shard *shard, void (*arrive)(struct shard *shard, struct request *request));
+void write_turns_init(struct shard *shard);
 void write_turns_release(struct shard *shard);
 
 /* Call it before a transaction with a footprint unlocks. It moves the transactions that must yield from the key's queue
@@ -25,7 +24,8 @@ void write_turns_on_unlock(struct shard *shard, const struct request *holder, st
 
 enum turn_verdict { TURN_ADMITS, TURN_PARKS, TURN_REFUSES };
 
-/* For a request that is about to queue or to start. The caller must end one that is refused. */
-enum turn_verdict write_turns_judge(struct shard *shard, struct request *request);
+/* For a request that is about to queue or to start. The caller must end one that is refused. One that is parked is
+ * woken when the turn is over. */
+enum turn_verdict write_turns_judge(struct shard *shard, struct request *request, wake_function *wake);
 
 #endif

@@ -168,7 +168,7 @@ static void on_pressure(struct shard *shard, struct alarm *alarm) {
         victim_checks_start(shard, budget);
     }
     if (has_opened) {
-        shard->up.stamp_again(shard);
+        shard_wake_for_versions(shard);
     }
 }
 
@@ -186,7 +186,7 @@ void eviction_follow_table(struct shard *shard) {
     horizons_follow_table(shard);
     cache_index_follow_table(shard);
     if (had_budgets) {
-        shard->up.stamp_again(shard);
+        shard_wake_for_versions(shard);
     }
 }
 

@@ -61,6 +61,6 @@ static void on_durable(struct shard *shard, uint64_t id, bool is_durable) {
     shard->bound_pending = false;
     if (is_durable && shard->bound_wanted.value > shard->clock.bound.value) {
         bound_is_kept(shard, shard->bound_wanted);
-        shard->up.stamp_again(shard);
+        shard_wake_for_versions(shard);
     }
 }

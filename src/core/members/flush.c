@@ -105,11 +105,11 @@ void flush_beat(struct shard *shard) {
     keep_floor(shard);
     if (flush->asked > 0 && !flush_is_asked(shard)) {
         flush->asked = 0; /* who asked has given up */
-        shard->up.stamp_again(shard);
+        shard_wake_for_versions(shard);
     }
     if (flush->undone > 0 && !flush_is_held(shard)) {
         flush->undone = 0;
-        shard->up.stamp_again(shard);
+        shard_wake_for_versions(shard);
     }
 }
 
@@ -181,7 +181,7 @@ static void hold(struct shard *shard, uint64_t id, struct hybrid_time time, uint
     flush->undone_until = instant_after_ms(shard_now(shard), FLUSH_ASKED_MS);
     keep_held(flush, time);
     raise_told(flush, databases, time);
-    shard->up.stamp_again(shard);
+    shard_wake_for_versions(shard);
     everyone_owe(shard, &flush->held, (struct everyone_debt){id, time, databases});
     clock_bound_keep(shard);
     flush_clock_extended(shard);
@@ -217,7 +217,7 @@ static void do_flush(struct shard *shard, uint64_t id, struct hybrid_time time, 
     shard->flush->undone -= shard->flush->undone > 0 ? 1 : 0;
     everyone_owe(shard, &shard->flush->done, (struct everyone_debt){id, time, databases});
     settle_done(shard);
-    shard->up.stamp_again(shard);
+    shard_wake_for_versions(shard);
 }
 
 void flush_asked(struct shard *shard, enum question question, uint64_t id, struct hybrid_time time,

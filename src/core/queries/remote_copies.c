@@ -20,7 +20,7 @@ struct wait_progress {
     struct instant barriers[];                    /* by member; 0: it has not answered yet */
 };
 
-struct waiter {
+struct wait_command {
     struct list_node node;
     struct alarm alarm;
     struct origin origin;
@@ -36,15 +36,15 @@ static void on_answer(struct shard *shard, uint64_t token, const struct result *
 
 static const struct requester requester = {.answer = on_answer};
 
-static struct wait_progress *progress_of(const struct waiter *waiter) {
+static struct wait_progress *progress_of(const struct wait_command *waiter) {
     return (struct wait_progress *)(void *)waiter->progress.data;
 }
 
-static bool wrote_in(const struct waiter *waiter, size_t region) {
+static bool wrote_in(const struct wait_command *waiter, size_t region) {
     return (waiter->question.writes.regions >> region & 1) != 0;
 }
 
-static uint8_t copies_of(const struct waiter *waiter) {
+static uint8_t copies_of(const struct wait_command *waiter) {
     uint8_t fewest = waiter->lost_regions != 0 ? 0 : UINT8_MAX;
     for (size_t region = 0; region < LIMIT_REGIONS; region++) {
         uint8_t copies = progress_of(waiter)->copies[region];
@@ -55,7 +55,7 @@ static uint8_t copies_of(const struct waiter *waiter) {
 
 void remote_copies_init(struct shard *shard) {
     list_init(&shard->remote_copies->waiters);
-    pool_init(&shard->remote_copies->pool, sizeof(struct waiter), 32);
+    pool_init(&shard->remote_copies->pool, sizeof(struct wait_command), 32);
     shard->remote_copies->next_poll.ring = on_next_poll;
 }
 
@@ -155,13 +155,13 @@ static bool covers_writes(const struct shard *shard, const struct poll *poll, co
            (is_local && poll->neighbour_lost_at.ns < question->writes.since.ns);
 }
 
-static bool recounts_no_ops(const struct waiter *waiter) {
+static bool recounts_no_ops(const struct wait_command *waiter) {
     return !key_filter_is_empty(waiter->question.writes.no_ops) && waiter->question.remote_copies > 1;
 }
 
 /* Returns whether the processes that have answered were asked to recount the waiter's no-ops. Nobody inherits such a
  * recount, so it begins again, with new barriers, when a node fails or returns. */
-static bool follow_recount(const struct shard *shard, const struct poll *poll, const struct waiter *waiter) {
+static bool follow_recount(const struct shard *shard, const struct poll *poll, const struct wait_command *waiter) {
     struct wait_progress *progress = progress_of(waiter);
     uint64_t *processes = &progress->recounting_processes[poll->region.value];
     if (*processes == poll->processes) {
@@ -179,7 +179,7 @@ static bool follow_recount(const struct shard *shard, const struct poll *poll, c
 }
 
 /* Returns a bit for each region to which a node has not shipped up to its barrier. A reboot can set a clock back. */
-static unsigned find_regions_behind(const struct poll *poll, const struct waiter *waiter) {
+static unsigned find_regions_behind(const struct poll *poll, const struct wait_command *waiter) {
     unsigned behind = 0;
     for (size_t member = 0; member < waiter->barrier_count; member++) {
         const struct node_reports *node = &poll->nodes[member];
@@ -194,7 +194,7 @@ static unsigned find_regions_behind(const struct poll *poll, const struct waiter
     return MUTANT(WAIT_IGNORES_BACKLOG) ? 0 : behind;
 }
 
-static void count_copies(const struct shard *shard, const struct poll *poll, const struct waiter *waiter) {
+static void count_copies(const struct shard *shard, const struct poll *poll, const struct wait_command *waiter) {
     struct wait_progress *progress = progress_of(waiter);
     const unsigned uncounted = find_regions_behind(poll, waiter) | 1U << poll->region.value;
     uint32_t total = 0;
@@ -231,7 +231,7 @@ static void on_answer(struct shard *shard, uint64_t token, const struct result *
     if (!read_poll(shard, result->object, &poll)) {
         return;
     }
-    LIST_FOR_EACH (struct waiter, waiter, node, &shard->remote_copies->waiters) {
+    LIST_FOR_EACH (struct wait_command, waiter, node, &shard->remote_copies->waiters) {
         if (wrote_in(waiter, token) && number >= progress_of(waiter)->first_poll &&
             waiter->barrier_count == ring_member_count(shard->ring) &&
             (!recounts_no_ops(waiter) || follow_recount(shard, &poll, waiter)) &&
@@ -268,7 +268,7 @@ void remote_copies_adopt(struct shard *shard, const struct ring *before) {
 
 /* A removed region has handed its writes off, and any remaining one may have to ship them. The times matter because a
  * new region can have taken its index. */
-static void choose_regions(const struct shard *shard, struct waiter *waiter) {
+static void choose_regions(const struct shard *shard, struct wait_command *waiter) {
     const struct remote_copies *state = shard->remote_copies;
     struct write_span *writes = &waiter->question.writes;
     unsigned removed = ~regions_with_members(shard->ring);
@@ -293,7 +293,7 @@ static void choose_regions(const struct shard *shard, struct waiter *waiter) {
 
 /* ---- waiting ---- */
 
-static void schedule_poll(struct shard *shard, const struct waiter *waiter) {
+static void schedule_poll(struct shard *shard, const struct wait_command *waiter) {
     struct remote_copies *state = shard->remote_copies;
     uint64_t ms = (shard_now(shard).ns - progress_of(waiter)->began.ns) / NS_PER_MS / WAITED_DIVISOR;
     struct instant due = instant_after_ms(shard_now(shard), ms < POLL_MS_MIN   ? POLL_MS_MIN
@@ -318,7 +318,7 @@ static void begin_poll(struct shard *shard, struct region region) {
     struct remote_copies *state = shard->remote_copies;
     struct shipping_poll poll = {0};
     struct buffer question = {0};
-    LIST_FOR_EACH (struct waiter, waiter, node, &shard->remote_copies->waiters) {
+    LIST_FOR_EACH (struct wait_command, waiter, node, &shard->remote_copies->waiters) {
         const struct wait_progress *progress = progress_of(waiter);
         poll.wants_full_recount |= progress->wants_recount;
         if (wrote_in(waiter, region.value) && recounts_no_ops(waiter) &&
@@ -340,7 +340,7 @@ static void begin_poll(struct shard *shard, struct region region) {
 static void begin_polls(struct shard *shard) {
     struct remote_copies *state = shard->remote_copies;
     unsigned regions = 0;
-    LIST_FOR_EACH (struct waiter, waiter, node, &shard->remote_copies->waiters) {
+    LIST_FOR_EACH (struct wait_command, waiter, node, &shard->remote_copies->waiters) {
         regions |= waiter->question.writes.regions;
         schedule_poll(shard, waiter);
     }
@@ -352,8 +352,8 @@ static void begin_polls(struct shard *shard) {
 }
 
 void remote_copies_await(struct shard *shard, const struct operation *operation, const struct origin *origin) {
-    struct waiter *waiter = pool_take(&shard->remote_copies->pool);
-    *waiter = (struct waiter){
+    struct wait_command *waiter = pool_take(&shard->remote_copies->pool);
+    *waiter = (struct wait_command){
         .alarm.ring = answer_waiter, .origin = *origin, .barrier_count = ring_member_count(shard->ring)};
     waiter->progress =
         blob_take(&shard->blobs, sizeof(struct wait_progress) + waiter->barrier_count * sizeof(struct instant));
@@ -371,7 +371,7 @@ void remote_copies_await(struct shard *shard, const struct operation *operation,
 }
 
 static void answer_waiter(struct shard *shard, struct alarm *alarm) {
-    struct waiter *waiter = CONTAINER_OF(alarm, struct waiter, alarm);
+    struct wait_command *waiter = CONTAINER_OF(alarm, struct wait_command, alarm);
     const struct wait_answer answer = {copies_of(waiter), waiter->lost_regions};
     const struct result result = {.outcome = shard->is_leaving ? OUTCOME_UNCHANGED : OUTCOME_DONE,
                                   .object = view_of(&answer, sizeof(answer)),

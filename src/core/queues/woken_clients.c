@@ -1,5 +1,6 @@
 #include "queues/woken_clients.h"
 
+#include "queues/waits.h"
 #include "shared/shard_state.h"
 #include "types/type_call.h"
 
@@ -18,11 +19,10 @@ struct woken_client {
     int64_t waiter;
 };
 
-void woken_clients_init(struct woken_clients *woken, woken_clients_handler *on_served) {
+void woken_clients_init(struct woken_clients *woken) {
     map_init(&woken->keys, 0);
     pool_init(&woken->key_pool, sizeof(struct woken_key), 32);
     pool_init(&woken->client_pool, sizeof(struct woken_client), 32);
-    woken->on_served = on_served;
 }
 
 void woken_clients_release(struct woken_clients *woken) {
@@ -69,7 +69,8 @@ static void on_alarm(struct shard *shard, struct alarm *alarm) {
         map_remove(&woken->keys, &key->node);
         blob_give(&shard->blobs, &key->name);
         pool_give(&woken->key_pool, key);
-        woken->on_served(shard, name, silent, &requests);
+        waits_wake(shard, name, silent); /* a silent client may have left its item in the list */
+        waiters_wake(shard, &requests, true);
     }
 }
 

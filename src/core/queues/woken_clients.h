@@ -19,28 +19,23 @@ enum { WOKEN_MS_MAX = 250 };
 /* No client has this id. */
 enum { WAITER_DONE = -1 };
 
-/* The key has no woken client any more, and `silent` of them have not reported. Takes the requests that have waited,
- * and empties the list. */
-typedef void woken_clients_handler(struct shard *shard, struct view name, uint32_t silent, struct list *requests);
-
 struct woken_clients {
     struct map keys; /* by hash */
     struct pool key_pool;
     struct pool client_pool;
-    woken_clients_handler *on_served;
 };
 
-void woken_clients_init(struct woken_clients *woken, woken_clients_handler *on_served);
+void woken_clients_init(struct woken_clients *woken);
 void woken_clients_release(struct woken_clients *woken);
 
 bool woken_clients_are_alone(const struct shard *shard);
 /* `waiter` is that of the client's OPERATION_WAIT_FOR_ITEM. */
 void woken_clients_add(struct shard *shard, struct view name, int64_t waiter);
-/* The handler is called in a later step, so it never runs in the middle of waking clients. */
+/* The waiting requests go on in a later step, and never in the middle of waking clients. */
 void woken_clients_remove(struct shard *shard, struct view name, int64_t waiter);
 bool woken_clients_include(const struct shard *shard, struct view name, int64_t waiter);
 bool woken_clients_exist(const struct shard *shard, struct view name);
-/* The list in which the operation's request must wait, or NULL. */
+/* The waiters among which the operation's request must wait, or NULL. */
 struct list *woken_clients_queue(const struct shard *shard, const struct operation *operation);
 /* Whether the operation must not come between a write and the blocked clients that it serves. */
 bool woken_clients_precede(const struct shard *shard, const struct operation *operation);

@@ -24,7 +24,7 @@ static void take_label(struct shard *shard, uint64_t number) {
     bool is_first = !label_is_learnt(shard);
     shard->label->now = number;
     if (is_first) {
-        shard->up.stamp_again(shard);
+        shard_wake_for_versions(shard);
     }
 }
 

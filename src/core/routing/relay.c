@@ -610,7 +610,6 @@ void router_on_result(struct shard *shard, const struct source *source, struct v
     }
 }
 
-/* A copy that works and is then refused must not keep the request alive for ever, so its work counts as waiting. */
 void router_on_progress(struct shard *shard, const struct source *source, struct view body) {
     struct message_progress message;
     struct relay *relay = message_decode_progress(body, &message) ? relay_find(shard, message.request) : NULL;
@@ -618,7 +617,7 @@ void router_on_progress(struct shard *shard, const struct source *source, struct
         return;
     }
     struct operation *operation = &relay->operation;
-    const bool is_work = message.is_work && !relay->met_refusal;
+    const bool is_work = message.is_work;
     struct instant renewed =
         instant_after_ms(shard_now(shard), (uint64_t)message.extra_ms + operation->deadline_ms + relay->distance_ms);
     if (!is_work) {
@@ -692,6 +691,7 @@ static bool awaits_mail(const struct shard *shard, const struct relay *relay) {
 /* Another copy would only add to the load, and the coordinator answers by itself when its own time is up. */
 static bool awaits_saturated_shard(const struct shard *shard, const struct relay *relay) {
     return !relay->by_mail && relay->tries > 0 && shard_now(shard).ns >= relay->deadline.ns &&
+           !shard_has_elapsed(shard, relay->deadline, SATURATED_DEADLINES * (uint64_t)shard->options.deadline_ms) &&
            !operation_is(&relay->operation, TRAIT_SLEEPS) && speed_is_saturated(shard) &&
            !peer_is_impaired(shard, relay->target) && peer_is_reachable(shard, relay->target, relay->partition) &&
            deadline_has_room(shard, &relay->operation, relay->began, PROGRESS_LOOK_MS, relay->distance_ms);

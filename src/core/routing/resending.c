@@ -4,6 +4,7 @@
 #include "coordinator/coordinator.h"
 #include "routing/router.h"
 #include "routing/sloppy.h"
+#include "shared/deadline.h"
 
 /* After a refusal that the next copy would probably get too. */
 enum { REFUSAL_PAUSE_MS = 100 };
@@ -41,8 +42,13 @@ void resending_begin(struct shard *shard, struct relay *relay) {
     relay_start_over(shard, relay, late);
 }
 
+/* A copy that works and is then refused moves the end, which must not keep the request alive for ever. */
 static bool has_time_for_copy(struct shard *shard, struct relay *relay) {
-    return relay_left_ms(shard, relay) > 0 || (!relay->met_refusal && renew_deadline(shard, relay));
+    if (relay->met_refusal) {
+        const uint64_t limit_ms = DEADLINES_MAX * (uint64_t)shard->options.deadline_ms + relay->distance_ms;
+        return relay_left_ms(shard, relay) > 0 && !shard_has_elapsed(shard, relay->began, limit_ms);
+    }
+    return relay_left_ms(shard, relay) > 0 || renew_deadline(shard, relay);
 }
 
 /* The answer waits for the deadline even without a majority, because an earlier copy can be applied until then. */

@@ -82,6 +82,9 @@ static void route_in_first_shard(struct shard *shard, const struct operation *op
     if (!hopped && operation_is_write(operation)) {
         timed.deadline_ms = progress_cluster_deadline_ms(shard, operation->deadline_ms);
     }
+    if (timed.deadline_ms > operation->deadline_ms) {
+        progress_report(shard, origin, PROGRESS_WORK, timed.deadline_ms - operation->deadline_ms);
+    }
     operation = &timed;
     if (member_index_equal(shard->self, first)) {
         shard->up.serve(shard, operation, origin);

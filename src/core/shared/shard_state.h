@@ -17,6 +17,7 @@
 #include "shared/listeners.h"
 #include "shared/load.h"
 #include "shared/origin.h"
+#include "shared/waiter.h"
 #include "version/clock.h"
 #include "wire/frame.h"
 #include "wire/message.h"
@@ -56,8 +57,6 @@ struct shard_calls {
     /* Whether this replica's log has a write of the key (consensus/open_logs.h). */
     bool (*log_writes_key)(const struct shard *shard, struct view key);
     bool (*log_outruns_only_store)(const struct shard *shard, struct view key);
-    /* What kept requests from stamping may be over. */
-    void (*stamp_again)(struct shard *shard);
     /* A link of a peer ended or fell silent: whoever waits for an answer by it waits no longer. */
     void (*peer_lost)(struct shard *shard, struct member_index member);
     /* The answer to a put that this shard made to itself: a hint that became its own data, or a shipment. */
@@ -159,9 +158,10 @@ struct shard {
     uint64_t tunnels_opened;
     struct list lanes;
     struct list links;
-    uint64_t challenges;      /* how many its links have sent (core/peer_proof.h) */
-    struct instant linked_by; /* see lanes_are_coming_up() */
-    struct alarm later;       /* output that may wait has done so (links/lane.h) */
+    struct list awaiting_versions; /* of struct waiter */
+    uint64_t challenges;           /* how many its links have sent (core/peer_proof.h) */
+    struct instant linked_by;      /* see lanes_are_coming_up() */
+    struct alarm later;            /* output that may wait has done so (links/lane.h) */
 
     bool is_rolled_back;        /* its store: it takes nothing in any more (members/witness.h) */
     bool has_failed_store;      /* it could stamp the same dot again: writes go to other coordinators */
@@ -268,6 +268,11 @@ static inline struct instant shard_now(const struct shard *shard) {
 
 static inline bool shard_has_elapsed(const struct shard *shard, struct instant since, uint64_t ms) {
     return shard_now(shard).ns >= instant_after_ms(since, ms).ns;
+}
+
+/* Whatever has kept writes from getting a version may be over. */
+static inline void shard_wake_for_versions(struct shard *shard) {
+    waiters_wake(shard, &shard->awaiting_versions, true);
 }
 
 /* The time as it is, where the step may have taken long; in virtual time none does. */

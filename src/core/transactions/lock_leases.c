@@ -205,12 +205,19 @@ void transaction_note_work(struct shard *shard, struct transaction *transaction,
     }
 }
 
+/* The node that has forwarded it might not hear of a longer deadline, and give up before the commit. */
+static bool was_forwarded(const struct transaction *transaction) {
+    const struct operation *operation = &transaction->operation;
+    return transaction_is_shared(operation) ? group_has_remote_member(operation->transaction.group)
+                                            : origin_is_remote(&transaction->origin, operation);
+}
+
 /* One round trip finds a key's leader, one locks the key, and one commits. */
 void lock_leases_allow_for_distance(struct shard *shard, struct transaction *transaction) {
     enum { ROUND_TRIPS = 3 };
     struct operation *operation = &transaction->operation;
     uint64_t longest_ms = 0;
-    if (!shipping_is_on(shard) || origin_is_remote(&transaction->origin, operation)) {
+    if (!shipping_is_on(shard) || was_forwarded(transaction)) {
         return;
     }
     LIST_FOR_EACH (const struct transaction_key, key, link, &transaction->keys) {
@@ -224,6 +231,7 @@ void lock_leases_allow_for_distance(struct shard *shard, struct transaction *tra
         transaction->until = deadline_add_distance(shard, operation, transaction->began,
                                                    instant_after_ms(transaction->until, distance_ms));
         operation->deadline_ms = transaction_left_ms(shard, transaction);
+        progress_report(shard, &transaction->origin, PROGRESS_WORK, distance_ms);
     }
 }
 
@@ -231,9 +239,11 @@ bool lock_leases_restart_deadline(struct shard *shard, struct transaction *trans
     const struct operation *operation = &transaction->operation;
     const struct instant until = instant_after_ms(shard_now(shard), operation->deadline_ms);
     ENSURE(transaction->awaited == 0 && transaction->unlocking == NULL);
-    if (transaction_is_shared(operation) ? !group_restart_deadlines(shard, operation->transaction.group)
-                                         : origin_is_remote(&transaction->origin, operation)) {
+    if (was_forwarded(transaction)) {
         return false;
+    }
+    if (transaction_is_shared(operation)) {
+        group_restart_deadlines(shard, operation->transaction.group);
     }
     extend(shard, transaction, (struct instant){max_u64(transaction->until.ns, until.ns)}, 0);
     return true;

@@ -20,17 +20,20 @@ uint32_t group_member_left_ms(const struct shard *shard, const struct group_memb
     return now_ns < member->deadline.ns ? (uint32_t)((member->deadline.ns - now_ns) / NS_PER_MS) : 0;
 }
 
-bool group_restart_deadlines(struct shard *shard, struct transaction_group *group) {
+bool group_has_remote_member(const struct transaction_group *group) {
     for (const struct group_member *member = group_first(group); member != NULL; member = group_next(group, member)) {
         if (origin_is_remote(&member->origin, &member->operation)) {
-            return false;
+            return true;
         }
     }
+    return false;
+}
+
+void group_restart_deadlines(struct shard *shard, struct transaction_group *group) {
     for (struct group_member *member = group_first(group); member != NULL; member = group_next(group, member)) {
         member->deadline = instant_after_ms(shard_now(shard), member->operation.deadline_ms);
         progress_report(shard, &member->origin, PROGRESS_WORK, 0);
     }
-    return true;
 }
 
 /* ---- the operation ---- */

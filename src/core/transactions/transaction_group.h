@@ -77,8 +77,10 @@ static inline bool transaction_must_be_brief(const struct operation *operation) 
 
 struct script_message group_member_message(const struct group_member *member, struct arena *arena);
 uint32_t group_member_left_ms(const struct shard *shard, const struct group_member *member);
-/* Gives all members a whole deadline again. Returns false if one of them was forwarded. */
-bool group_restart_deadlines(struct shard *shard, struct transaction_group *group);
+/* Whether another node has forwarded one of the members. */
+bool group_has_remote_member(const struct transaction_group *group);
+/* Gives each member a whole deadline. */
+void group_restart_deadlines(struct shard *shard, struct transaction_group *group);
 
 /* The operation that declares the keys of all members. It is valid during this step. */
 struct operation group_operation(struct shard *shard, const struct transaction_group *group);

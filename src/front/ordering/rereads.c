@@ -38,8 +38,10 @@ static void replace_reply(struct front *front, struct pending *read, struct view
 
 /* Unlike a limit or a shortage of memory, a fault must not make a read show a part of a transaction. */
 static bool has_met_fault(const struct result *result) {
+    const bool has_waited_in_vain = result->reason == REASON_LONG_LOCK || result->reason == REASON_LOCK_TIMEOUT ||
+                                    result->reason == REASON_QUEUE_MOVES || result->reason == REASON_LONG_WRITE;
     return result->outcome == OUTCOME_NOQUORUM || result->outcome == OUTCOME_NOREPLICAS ||
-           (result->outcome == OUTCOME_REFUSED && result->reason == REASON_NONE);
+           (result->outcome == OUTCOME_REFUSED && result->reason == REASON_NONE) || has_waited_in_vain;
 }
 
 /* No command has begun since the transaction did, so it has a reply for each read that still has its arguments. */

@@ -102,7 +102,7 @@ void cache_index_rebuild(struct shard *shard) {
     cache_index_release(shard);
     make_empty(shard->cache_index);
     cache_index_follow_table(shard);
-    shard->up.stamp_again(shard); /* the gates have opened */
+    shard_wake_for_versions(shard); /* the gates have opened */
 }
 
 static uint64_t left_after(uint64_t bytes, uint64_t taken, uint64_t least) {

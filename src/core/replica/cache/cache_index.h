@@ -135,7 +135,7 @@ static inline bool key_budget_is_exceeded(const struct key_budget *budget) {
 }
 
 bool cache_index_is_full(const struct shard *shard, struct view key);
-/* Whether a write of the key must wait at the gate. `shard->up.stamp_again` follows when that opens. */
+/* Whether a write of the key must wait at the gate. shard_wake_for_versions() follows when that opens. */
 bool cache_index_delays(struct shard *shard, struct view key);
 
 #endif

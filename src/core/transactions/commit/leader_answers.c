@@ -12,7 +12,7 @@ enum { BARRIER_CHECK_MS = 2 };
 /* A question whose answer waits for an election or for the log. It is at the start of its own memory. */
 struct pending_question {
     struct blob memory;
-    struct log_waiter waiter;
+    struct waiter waiter;
     struct origin origin;
     struct partition partition;
     struct leader_question question;
@@ -41,7 +41,7 @@ static void redirect(struct shard *shard, struct pending_question *pending) {
     }
 }
 
-static void on_log(struct shard *shard, struct log_waiter *waiter, bool has_succeeded) {
+static void on_log(struct shard *shard, struct waiter *waiter, bool has_succeeded) {
     struct pending_question *pending = CONTAINER_OF(waiter, struct pending_question, waiter);
     if (!has_succeeded) {
         redirect(shard, pending);
@@ -98,7 +98,7 @@ static void serve(struct shard *shard, struct pending_question *pending) {
     struct leader *leader = leader_find(shard, pending->partition);
     const struct attempt_id id = pending->question.id;
     ENSURE(leader->role == LEADER_SERVES);
-    pending->waiter.on_end = on_log;
+    pending->waiter.wake = on_log;
     if (pending->question.kind == QUESTION_BARRIER) {
         pending->index = leader_log(leader)->head.index;
         pending->term = leader->term.counter;
@@ -117,7 +117,7 @@ static void serve(struct shard *shard, struct pending_question *pending) {
     }
 }
 
-static void on_term(struct shard *shard, struct log_waiter *waiter, bool has_succeeded) {
+static void on_term(struct shard *shard, struct waiter *waiter, bool has_succeeded) {
     struct pending_question *pending = CONTAINER_OF(waiter, struct pending_question, waiter);
     if (has_succeeded && leader_serves(shard, pending->partition)) {
         serve(shard, pending);
@@ -142,7 +142,7 @@ void leader_answers_take(struct shard *shard, const struct operation *operation,
     const struct blob memory = blob_take(&shard->blobs, sizeof(struct pending_question));
     struct pending_question *pending = (void *)memory.data;
     *pending = (struct pending_question){.memory = memory,
-                                         .waiter.on_end = on_term,
+                                         .waiter.wake = on_term,
                                          .origin = *origin,
                                          .partition = partition,
                                          .question = question,

@@ -17,7 +17,7 @@ enum { CHANGE_HEADER_BYTES = 128 };
 /* ---- the answer ---- */
 
 struct part_waiter {
-    struct log_waiter waiter;
+    struct waiter waiter;
     struct step_answer *answer;
 };
 
@@ -33,7 +33,7 @@ struct step_answer {
     struct part_waiter waiters[];
 };
 
-static void on_part_ended(struct shard *shard, struct log_waiter *waiter, bool has_succeeded) {
+static void on_part_ended(struct shard *shard, struct waiter *waiter, bool has_succeeded) {
     struct step_answer *pending = CONTAINER_OF(waiter, struct part_waiter, waiter)->answer;
     ENSURE(pending->awaited > 0);
     if (!has_succeeded) {
@@ -59,10 +59,10 @@ static struct step_answer *answer_new(struct shard *shard, const struct origin *
     return answer;
 }
 
-static struct log_waiter *next_waiter(struct step_answer *answer) {
+static struct waiter *next_waiter(struct step_answer *answer) {
     ENSURE(answer->added < answer->awaited);
     struct part_waiter *part = &answer->waiters[answer->added++];
-    *part = (struct part_waiter){.waiter.on_end = on_part_ended, .answer = answer};
+    *part = (struct part_waiter){.waiter.wake = on_part_ended, .answer = answer};
     return &part->waiter;
 }
 

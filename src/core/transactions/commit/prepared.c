@@ -39,13 +39,13 @@ void prepared_commit(struct shard *shard, struct leader *leader, struct attempt_
 /* The requests that lock the keys of an aborted entry. It is at the start of its own memory. */
 struct aborted_locks {
     struct blob memory;
-    struct log_waiter waiter;
+    struct waiter waiter;
     size_t count;
     uint64_t holders[];
 };
 
 /* If the term has ended first, so have its locks. */
-static void on_abort_committed(struct shard *shard, struct log_waiter *waiter, bool has_succeeded) {
+static void on_abort_committed(struct shard *shard, struct waiter *waiter, bool has_succeeded) {
     struct aborted_locks *locks = CONTAINER_OF(waiter, struct aborted_locks, waiter);
     for (size_t i = 0; i < locks->count && has_succeeded; i++) {
         struct request *holder = request_find(shard, locks->holders[i]);
@@ -72,7 +72,7 @@ void prepared_abort(struct shard *shard, struct leader *leader, struct attempt_i
     }
     const struct blob memory = blob_take(&shard->blobs, sizeof(struct aborted_locks) + count * sizeof(uint64_t));
     struct aborted_locks *locks = (void *)memory.data;
-    *locks = (struct aborted_locks){.memory = memory, .waiter.on_end = on_abort_committed};
+    *locks = (struct aborted_locks){.memory = memory, .waiter.wake = on_abort_committed};
     for (struct reader writes = reader_of(prepared->change.writes); log_write_read(&writes, &write);) {
         const struct request *holder = agreement_holder(shard, prepared, write.key);
         locks->holders[locks->count++] = holder != NULL ? holder->id : 0;
