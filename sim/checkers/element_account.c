@@ -1,6 +1,7 @@
 #include "sim/checkers/element_account_state.h"
 
 #include "links/lane.h"
+#include "replica/collections/staging.h"
 #include "types/stream_layout.h"
 #include "sim/checkers/element_rules.h"
 
@@ -247,7 +248,9 @@ static struct write_record *find_write(struct element_account *elements, const s
     }
     const struct dot_set own = dot_set_minus(fresh, key->recorded, scratch);
     for (uint32_t i = 0; i < own.count; i++) {
-        if (actor_run_tag(own.runs[i].actor) != lanes_run_tag(change->node->run)) {
+        const uint64_t tag = actor_run_tag(own.runs[i].actor);
+        if (tag != lanes_run_tag(change->node->run) &&
+            (key->staging_run == 0 || tag != lanes_run_tag(key->staging_run))) {
             account_report(elements->account, "a context has a dot that no coordinator assigned", "G4",
                            key->described->name, (struct dot){own.runs[i].actor, own.runs[i].last}, 0);
         }
@@ -594,6 +597,8 @@ void element_account_watch(struct element_account *elements, const struct node *
         note_stamped(elements, key, node, record);
     } else if (record->kind == TRACE_PROPOSED && !key->is_unfollowed) {
         note_proposal(elements, key, node, record->object);
+    } else if (record->kind == TRACE_PREPARED_DELTA && staging_named_by(record->object) != 0) {
+        key->staging_run = node->run;
     } else if (record->kind == TRACE_REDO_MERGE) {
         note_merging(elements, key, record->object);
     } else if (record->kind == TRACE_REAPED || record->kind == TRACE_FORGOTTEN || record->kind == TRACE_PRUNED) {

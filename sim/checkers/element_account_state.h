@@ -92,6 +92,9 @@ struct element_key {
     struct write_record *only_proposed;           /* a list */
     struct write_record *proposed[SIM_NODES_MOST];
     struct dot_set assigned;
+    /* Of the last leader that has prepared a staged tree. Its entry lacks the tree's dots, and another replica may be
+     * the first to store them. */
+    uint64_t staging_run;
     struct dot_set recorded;         /* merged from a redo record before their lock holder had written them */
     struct wall_time passed;         /* the latest deadline that any copy has found due */
     struct wall_time expired_before; /* the latest that any copy has recorded */
