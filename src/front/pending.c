@@ -753,24 +753,21 @@ void answer_relay(struct answer *answer, struct view reply) {
 }
 
 struct view outcome_text(enum outcome outcome, struct view detail) {
+    if (detail.size > 0 && !outcome_is_good(outcome)) {
+        return detail;
+    }
     switch (outcome) {
     case OUTCOME_NOREPLICAS:
-        return view_starts_with(detail, VIEW("NOREPLICAS "))
-                   ? detail
-                   : VIEW("NOREPLICAS too few of the key's replicas are reachable; nothing was done");
+        return VIEW("NOREPLICAS too few of the key's replicas are reachable; nothing was done");
     case OUTCOME_INDOUBT:
         return VIEW(
             "INDOUBT the write may or may not have been applied: too few of the key's replicas confirmed it in time");
     case OUTCOME_NOQUORUM:
-        return view_starts_with(detail, VIEW("NOQUORUM "))
-                   ? detail
-                   : VIEW("NOQUORUM too few of the key's replicas answered in time");
+        return VIEW("NOQUORUM too few of the key's replicas answered in time");
     case OUTCOME_BUSY:
-        return view_starts_with(detail, VIEW("BUSY "))
-                   ? detail
-                   : VIEW("BUSY the node is overloaded or at its memory-limit; nothing was done. Retry shortly");
+        return VIEW("BUSY the node is overloaded or at its memory-limit; nothing was done. Retry shortly");
     case OUTCOME_REFUSED:
-        return detail.size > 0 ? detail : VIEW("ERR the request was refused without a reason");
+        return VIEW("ERR the request was refused without a reason");
     case OUTCOME_DONE:
     case OUTCOME_UNCHANGED:
         break;

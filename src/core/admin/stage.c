@@ -437,7 +437,7 @@ static void watch_commit(struct shard *shard) {
         changed_here(shard);
         end_commit(shard, OUTCOME_DONE, "");
     } else if (shard_now(shard).ns >= stage->until.ns) {
-        end_commit(shard, OUTCOME_REFUSED,
+        end_commit(shard, OUTCOME_INDOUBT,
                    "INDOUBT a majority of the members did not answer in time; the change may still take effect. Check "
                    "'gramme cluster status'. If the majority is gone for good, run 'gramme cluster remove-lost'");
     }

@@ -171,7 +171,7 @@ void council_beat(struct shard *shard) {
     paxos_host_finish_writes(&council->paxos);
     if (council->is_proposing && shard_now(shard).ns >= council->until.ns) {
         consensus_withdraw(&council->paxos.machine);
-        answer(shard, OUTCOME_REFUSED,
+        answer(shard, OUTCOME_INDOUBT,
                "INDOUBT a majority of the members did not answer in time; the change may still take effect. Check "
                "'gramme cluster status' before you retry");
     }
@@ -279,7 +279,7 @@ void council_suspend(struct shard *shard) {
     shard->council->suspended_version = roster_version(shard);
     if (shard->council->is_proposing) {
         consensus_withdraw(&shard->council->paxos.machine);
-        answer(shard, OUTCOME_REFUSED,
+        answer(shard, OUTCOME_INDOUBT,
                "INDOUBT lost members are being removed; check 'gramme cluster status' before you retry");
     }
 }

@@ -120,14 +120,19 @@ void keyspace_switch_give_up(struct shard *shard) {
         everyone_finish(shard, OUTCOME_INDOUBT, "");
         return;
     }
-    const char *error =
-        shard->keyspace_switch->step == SWITCH_CATCHES_UP
-            ? "BUSY the eviction policy cannot change until all members are in sync; nothing was done. Run 'gramme "
-              "cluster wait-healthy', and repeat the command"
-            : "INDOUBT the switch has not finished, and the keyspace's keys may answer BUSY. It continues when all "
-              "members are running; check the result with GRAMME.KEYSPACES";
+    const bool has_begun = shard->keyspace_switch->step != SWITCH_CATCHES_UP;
     shard->keyspace_switch->step = SWITCH_NONE;
-    everyone_finish(shard, OUTCOME_REFUSED, error);
+    if (has_begun) {
+        everyone_finish(
+            shard, OUTCOME_INDOUBT,
+            "INDOUBT the switch has not finished, and the keyspace's keys may answer BUSY. It continues when all "
+            "members are running; check the result with GRAMME.KEYSPACES");
+    } else {
+        everyone_finish(
+            shard, OUTCOME_REFUSED,
+            "BUSY the eviction policy cannot change until all members are in sync; nothing was done. Run 'gramme "
+            "cluster wait-healthy', and repeat the command");
+    }
 }
 
 void keyspace_switch_all_answered(struct shard *shard, bool all_agree) {

@@ -124,10 +124,9 @@ void audit_submit(struct call *call, const struct pending_kind *kind, const stru
     pending_submit(call->front, pending, 0, operation);
 }
 
-/* Changes of members and keyspaces say in a refusal of their own wording that they are in doubt. */
 void audit_gather(struct answer *answer) {
     const struct result *result = answer->result;
-    const bool is_in_doubt = result->outcome == OUTCOME_INDOUBT || view_starts_with(result->detail, VIEW("INDOUBT "));
+    const bool is_in_doubt = result->outcome == OUTCOME_INDOUBT;
     audit_end(answer->front, answer->pending,
               outcome_is_good(result->outcome) ? AUDIT_DONE
               : is_in_doubt                    ? AUDIT_IN_DOUBT
