@@ -119,3 +119,9 @@ const char *event_check_key(struct event_check *check, const struct event_key *k
     }
     return key->demand == DEMAND_FAILOVER ? check_failover(check, key, &expected, tally) : NULL;
 }
+
+bool event_check_is_deaf(const struct event_key *key, const struct event_tally *tally, uint64_t since_ms) {
+    const struct expectation expected = expectation_of(key);
+    return key->writes[0].sent_ms > since_ms &&
+           (tally->counts[SEEN_SET] < expected.min[SEEN_SET] || tally->counts[SEEN_SADD] < expected.min[SEEN_SADD]);
+}

@@ -13,7 +13,7 @@ enum { EVENT_KEY_WRITES = 4, EVENT_SUBSCRIBERS = 2 };
 enum event_demand {
     DEMAND_EXACT,    /* nothing fails: every event comes once, and `expired` within a second */
     DEMAND_FAILOVER, /* one node crashes and returns: a key that is left to expire is still announced once */
-    DEMAND_CAUSE,    /* any fault: every event has a cause */
+    DEMAND_CAUSE,    /* any fault: every event has a cause, and see event_check_is_deaf() */
 };
 
 enum seen_event { SEEN_SET, SEEN_SADD, SEEN_EXPIRE, SEEN_PERSIST, SEEN_DEL, SEEN_EXPIRED, SEEN_EVENTS };
@@ -52,5 +52,8 @@ struct event_check {
 
 /* Call this when all TTLs have passed. Returns the violation, or NULL. */
 const char *event_check_key(struct event_check *check, const struct event_key *key, const struct event_tally *tally);
+/* Whether a subscriber lacks the event of a SET or SADD that was sent after `since_ms`, under any faults. It must have
+ * been connected since then, and no process may have ended. */
+bool event_check_is_deaf(const struct event_key *key, const struct event_tally *tally, uint64_t since_ms);
 
 #endif

@@ -1,5 +1,6 @@
 #include "sim/clients/event_clients.h"
 
+#include "shared/shard_state.h"
 #include "wire/resp_reader.h"
 
 #include <inttypes.h>
@@ -81,6 +82,8 @@ static void on_received(struct sim_session *session, struct view bytes) {
          buffer_consume(&client->input, size)) {
         if (index_of(client) < EVENT_SUBSCRIBERS && reply->count == 4) {
             take_message(client, reply->items[2].text, reply->items[3].text);
+        } else if (index_of(client) < EVENT_SUBSCRIBERS && reply->count == 3) {
+            client->subscribed_ms = event_clients_now_ms(client->all);
         } else if (client->replies_left > 0 && --client->replies_left == 0) {
             take_reply(client, reply->count > 0 ? &reply->items[0] : reply);
         }
@@ -88,7 +91,9 @@ static void on_received(struct sim_session *session, struct view bytes) {
 }
 
 static void on_ended(struct sim_session *session) {
-    continue_after(session->client, RETRY_MS);
+    struct event_client *client = session->client;
+    client->subscribed_ms = UINT64_MAX;
+    continue_after(client, RETRY_MS);
 }
 
 /* ---- commands ---- */
@@ -162,9 +167,21 @@ static bool connect_to(struct event_client *client, uint64_t index) {
            node_session_open(node, shard, &client->session);
 }
 
+static void watch_processes(struct event_clients *all) {
+    for (uint32_t i = 0; i < all->cluster->node_count; i++) {
+        const struct node *node = &all->cluster->nodes[i];
+        const uint64_t started_ns = node->is_up ? node->shards[0].shard->started.ns + 1 : 0;
+        if (all->started_ns[i] != 0 && all->started_ns[i] != started_ns) {
+            all->process_ended_ms = event_clients_now_ms(all);
+        }
+        all->started_ns[i] = started_ns;
+    }
+}
+
 static void on_next(struct world *world, struct world_event *event) {
     struct event_client *client = CONTAINER_OF(event, struct event_client, next);
     struct event_clients *all = client->all;
+    watch_processes(all);
     hang_up(client);
     continue_after(client, RETRY_MS);
     if (index_of(client) >= EVENT_SUBSCRIBERS) {
@@ -186,7 +203,7 @@ void event_clients_start(struct event_clients *all, struct cluster *cluster, str
     all->cluster = cluster;
     all->rng = rng;
     for (size_t i = 0; i < EVENT_CLIENTS; i++) {
-        all->clients[i] = (struct event_client){.all = all, .next = {.happen = on_next}};
+        all->clients[i] = (struct event_client){.all = all, .next = {.happen = on_next}, .subscribed_ms = UINT64_MAX};
         continue_after(&all->clients[i], 1 + i);
     }
 }

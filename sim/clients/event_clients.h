@@ -16,6 +16,7 @@ struct event_client {
     struct buffer input;
     struct event_key *key; /* NULL: it begins a new one */
     uint32_t replies_left;
+    uint64_t subscribed_ms; /* UINT64_MAX while it is not */
 };
 
 struct event_clients {
@@ -26,6 +27,8 @@ struct event_clients {
     bool are_writing;
     bool shares_cluster; /* with clients whose keys are not numbers */
     bool has_strange_message;
+    uint64_t started_ns[SIM_NODES_MOST]; /* of each node's process; 0: it is down */
+    uint64_t process_ended_ms;           /* the last time that one of those changed */
     uint64_t results[WRITE_NOT_APPLIED + 1];
     uint32_t key_count;
     struct event_key keys[EVENT_KEYS_MAX];

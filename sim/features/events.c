@@ -1,5 +1,6 @@
 /* Keyspace notifications (--events), in four phases: no faults, one node that crashes and returns, the seed's faults,
  * and no faults again. In half of the seeds, an expiry queue holds only a few keys. */
+#include "base/numbers.h"
 #include "sim/clients/event_clients.h"
 #include "sim/features/feature_run.h"
 #include "wire/key_event.h"
@@ -84,8 +85,12 @@ static void check(struct feature_run *run, void *state) {
     uint32_t key = 0;
     for (uint32_t at = 0; problem == NULL && at < clients->key_count * EVENT_SUBSCRIBERS; at++) {
         key = at / EVENT_SUBSCRIBERS;
-        problem =
-            event_check_key(&events->check, &clients->keys[key], &clients->keys[key].tallies[at % EVENT_SUBSCRIBERS]);
+        const struct event_tally *tally = &clients->keys[key].tallies[at % EVENT_SUBSCRIBERS];
+        const uint64_t since_ms =
+            max_u64(clients->clients[at % EVENT_SUBSCRIBERS].subscribed_ms, clients->process_ended_ms);
+        problem = event_check_is_deaf(&clients->keys[key], tally, since_ms)
+                      ? "a subscriber missed an event, and was not disconnected"
+                      : event_check_key(&events->check, &clients->keys[key], tally);
     }
     if (problem != NULL) {
         char text[sizeof(run->result->violation)];

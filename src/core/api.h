@@ -276,6 +276,9 @@ struct core_listener {
     void (*on_rows_stored)(void *self, struct view key);
     /* Delivers a message, unless `only_counts`. Returns its number of subscribers here. */
     uint32_t (*on_published)(void *self, const struct message_publish *message, bool only_counts);
+    /* Messages or events that were published up to `lost_at` will never arrive. Their subscribers must get no later
+     * ones, and must be disconnected. */
+    void (*on_feed_loss)(void *self, enum feed_kind feed, struct instant lost_at);
     void (*on_note)(void *self, uint32_t from_shard, struct view note);
     /* Appends the answer to one of wire/thread_question.h, or returns false if the question is not for it. */
     bool (*on_question)(void *self, struct view question, struct buffer *answer);
@@ -401,6 +404,8 @@ struct cluster_view core_cluster(const struct shard *shard);
 struct member_view core_member(const struct shard *shard, struct member_index member);
 /* Whether this node can reach more than half of the members, itself included. */
 bool core_reaches_majority(const struct shard *shard);
+/* False if this node reaches too few others for a read or a write in any keyspace. */
+bool core_may_serve_keys(const struct shard *shard);
 /* How many more bytes copies may store on the member's disk (base/copy_space.h). It is UINT64_MAX if the member has no
  * disk, is unreachable, or belongs to a minority with full disks. */
 uint64_t core_copy_room(const struct shard *shard, struct member_index member);

@@ -47,6 +47,21 @@ static bool lacks_most_quorums(const struct shard *shard) {
     return 2 * lacking > ring_partition_count(ring);
 }
 
+/* Errs towards true: it does not ask which nodes are replicas, nor whether another region would take a request. */
+bool core_may_serve_keys(const struct shard *shard) {
+    const struct keyspace_table *table = shard->options.keyspaces;
+    const uint32_t reachable = region_members_of(shard, ring_home(shard->ring)).reachable;
+    const uint32_t replicas = ring_replica_count(shard->ring);
+    bool may_serve = shard->is_leaving || reachable >= replicas || lanes_reachable_members(shard) > reachable;
+    for (size_t i = 0; i < table->count && !may_serve; i++) {
+        const struct keyspace *keyspace = &table->keyspaces[i];
+        may_serve = keyspace_is_linearizable(keyspace)
+                        ? reachable >= majority_of(replicas)
+                        : reachable >= keyspace->read_quorum || reachable >= keyspace->write_quorum;
+    }
+    return may_serve;
+}
+
 struct shard_health shard_health(const struct shard *shard) {
     const struct trees *trees = shard->trees;
     const struct region_members local = region_members_of(shard, ring_home(shard->ring));

@@ -106,6 +106,7 @@ static void peer_lost(struct shard *shard, struct member_index member) {
     coordinator_peer_lost(shard, member);
     router_peer_lost(shard, member);
     publish_peer_lost(shard, member);
+    notifications_peer_lost(shard, member);
     redo_log_peer_lost(shard, member);
     redos_tick(shard);
     entry_node_update(shard);

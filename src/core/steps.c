@@ -15,6 +15,7 @@
 #include "core/steps.h"
 #include "links/detection.h"
 #include "links/lane.h"
+#include "links/notifications.h"
 #include "links/progress.h"
 #include "members/cluster_version.h"
 #include "members/advance.h"
@@ -33,6 +34,7 @@
 #include "members/roster.h"
 #include "admin/stage.h"
 #include "members/witness.h"
+#include "queries/publish.h"
 #include "regions/shipping.h"
 #include "repair/copy_estimate.h"
 #include "repair/exchange.h"
@@ -137,6 +139,8 @@ void shard_beat(struct shard *shard, struct alarm *alarm) {
     cluster_tables_tick(shard);
     witness_beat(shard);
     tracking_tick(shard);
+    notifications_tick(shard);
+    publish_tick(shard);
     rate_limits_tick(shard);
     LISTENERS_FOR_EACH (shard, on_tick) {
         listener->on_tick(listener->self);

@@ -280,7 +280,8 @@ struct front_statistics {
     uint64_t commands, errors, connections_total, connections_now, keyspace_hits, keyspace_misses;
     uint64_t denied_passwords, denied_commands, denied_keys, denied_channels;
     uint64_t unisolated_reads; /* reads of several keys that could not be repeated in a transaction */
-    uint64_t runs, rereads;    /* runs.h, and the commands that rereads.h has repeated */
+    uint64_t dismissed_subscribers, dismissed_clients;       /* dismissal.h */
+    uint64_t runs, rereads;                                  /* runs.h, and the commands that rereads.h has repeated */
     uint64_t connections_refused, input_bytes, output_bytes; /* the driver counts these, of clients */
     uint64_t commands_per_s, input_bytes_per_s, output_bytes_per_s;
 };

@@ -158,12 +158,14 @@ static void expect_more(const struct front *front, const struct session *session
 static bool begin_command(struct front *front, struct session *session, const struct resp_command *command,
                           struct view input, size_t consumed, const struct turn *turn) {
     session->order.position = session->received_bytes - input.size;
+    session->order.begun_until = session->order.position + consumed;
     if (run_has_reply(session) && run_replay(front, session, command->arguments, command->count, turn)) {
         return true;
     }
     session->order.ahead = view_slice(input, consumed, input.size - consumed);
     const bool has_begun = call_run(front, session, command->arguments, command->count, turn);
     session->order.ahead = (struct view){0};
+    session->order.begun_until -= has_begun ? 0 : consumed;
     return has_begun;
 }
 
@@ -356,7 +358,7 @@ void front_input(struct front *front, struct session *session, struct view bytes
                  struct wall_time wall, struct arena *arena) {
     const struct turn turn = {now, wall, arena};
     bool had_output = buffer_size(&session->output) > 0;
-    if (session->is_closing) {
+    if (session->is_closing || session->is_dismissed) {
         return;
     }
     if (session_is_idle(session) && wall.ms > session->last_input_wall.ms + PIPELINE_GAP_MS) {
@@ -479,7 +481,8 @@ struct view session_address(const struct session *session) {
 }
 
 bool session_wants_close(const struct session *session) {
-    return session->is_overflown || (session->is_closing && session->head == NULL);
+    return session->is_overflown || (session->is_closing && session->head == NULL) ||
+           (session->is_dismissed && (session_is_idle(session) || session_sleeps(session)));
 }
 
 bool session_must_close(const struct session *session) {

@@ -202,8 +202,9 @@ struct run {
 
 /* A position counts the bytes of input since the connection was opened. */
 struct session_order {
-    uint64_t position; /* of the command that is being dispatched */
-    struct view ahead; /* the input behind that command, until its dispatch returns */
+    uint64_t position;    /* of the command that is being dispatched */
+    uint64_t begun_until; /* the end of the last command that has begun */
+    struct view ahead;    /* the input behind that command, until its dispatch returns */
     enum overlap overlap;
     const struct command *command; /* the first of those in flight */
     uint8_t database;              /* of those in flight */
@@ -281,6 +282,7 @@ struct session {
     bool is_running;  /* inside the loop that runs its commands: results that come now are not the last word */
     bool is_closing;  /* begins no more commands */
     bool is_overflown;
+    bool is_dismissed;  /* dismissal.h */
     bool has_more;      /* there is input behind the last command that began */
     bool waits_paused;  /* the next command begins when the pause is over */
     bool waits_alone;   /* the next command begins when none is in flight */

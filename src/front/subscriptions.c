@@ -277,7 +277,7 @@ static uint32_t tell(struct front *front, const struct channel *channel, struct 
     told.pattern = channel->kind == CHANNEL_PATTERN ? blob_view(&channel->name) : (struct view){0};
     LIST_FOR_EACH (const struct subscription, subscription, of_channel, &channel->subscriptions) {
         struct session *session = subscription->session;
-        if (!session->is_closing && !(told.skips_cluster_clients && session->redirects)) {
+        if (!session->is_closing && !session->is_dismissed && !(told.skips_cluster_clients && session->redirects)) {
             bool had_output = buffer_size(&session->output) > 0;
             tell_session(front, subscription, &told);
             session_told(front, session, had_output);

@@ -2,6 +2,7 @@
 
 #include "core/snapshot.h"
 #include "dynamodb/transport/session.h"
+#include "front/dismissal.h"
 #include "front/monitoring/figures.h"
 #include "front/usage/sessions.h"
 #include "node/call_usage.h"
@@ -43,6 +44,16 @@ static void on_table(void *self, enum table_id id, uint64_t version, struct view
     }
 }
 
+static void on_tick(void *self) {
+    struct assembly *assembly = self;
+    struct front *front = assembly->redis.front;
+    if (outage_tick(&assembly->outage, assembly->core)) {
+        front_dismiss_clients(front, assembly->outage.declared_at);
+        front_counters(front)->dismissed_clients +=
+            http_sessions_dismiss(&assembly->transport, assembly->outage.declared_at);
+    }
+}
+
 static void start_dynamodb(struct assembly *assembly, const struct dynamodb_options *options) {
     assembly->dynamodb = service_new(assembly->core, options->driver.audit, options->has_encrypted_disks);
     service_let_new_tables_grow(assembly->dynamodb, options->new_tables_grow);
@@ -60,14 +71,15 @@ static void start_dynamodb(struct assembly *assembly, const struct dynamodb_opti
     service_observe(assembly->dynamodb, observe_call, assembly);
     transport_init(&assembly->transport, &transport);
     assembly->redis.front->other_clients = (struct client_source){&assembly->transport, http_sessions_visit};
-    if (options->serves) {
-        core_add_listener(assembly->core, &(struct core_listener){.self = assembly, .on_table = on_table});
-    }
+    core_add_listener(
+        assembly->core,
+        &(struct core_listener){.self = assembly, .on_tick = on_tick, .on_table = options->serves ? on_table : NULL});
 }
 
 void assembly_init(struct assembly *assembly, const struct shard_options *core, struct front_options redis,
                    const struct front_driver *driver, const struct dynamodb_options *dynamodb, struct moment moment) {
     assembly->core = shard_new(core, moment);
+    assembly->outage = (struct outage_watch){0};
     redis.secrets = core->secrets;
     redis.limiter = shard_rate_limiter(assembly->core);
     redis.other_metrics = (struct metric_source){.self = assembly, .list = list_dynamodb_metrics};

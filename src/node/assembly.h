@@ -9,6 +9,7 @@
 #include "dynamodb/transport/transport.h"
 #include "front/binding/binding.h"
 #include "node/gateway.h"
+#include "node/outage.h"
 #include "node/table_metrics.h"
 
 struct http_session;
@@ -20,6 +21,7 @@ struct assembly {
     struct transport transport; /* of the DynamoDB API; the driver opens its sessions */
     struct gateway gateway;
     struct table_metrics table_metrics;
+    struct outage_watch outage;
 };
 
 struct dynamodb_options {

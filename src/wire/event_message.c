@@ -21,6 +21,17 @@ bool event_records_next(struct reader *records, struct event_record *ret_record)
     return !records->failed;
 }
 
+bool event_records_are_valid(struct view records) {
+    struct reader reader = reader_of(records);
+    struct event_record record;
+    while (event_records_next(&reader, &record)) {
+        if (record.key.size > LIMIT_KEY_BYTES) {
+            return false;
+        }
+    }
+    return reader_finished(&reader);
+}
+
 void message_encode_events(struct buffer *buffer, const struct message_events *message) {
     size_t frame = frame_begin(buffer, MESSAGE_EVENTS);
     write_u8(buffer, (uint8_t)message->scope);
@@ -31,19 +42,13 @@ void message_encode_events(struct buffer *buffer, const struct message_events *m
 
 bool message_decode_events(struct view body, struct message_events *ret_message) {
     struct reader reader = reader_of(body);
-    struct event_record record;
     const uint8_t scope = read_u8(&reader);
     const uint32_t channels = (uint32_t)read_u8(&reader) * NOTIFY_KEYSPACE;
-    const size_t start = reader.position;
-    bool is_valid = scope <= SCOPE_CLUSTER && channels <= NOTIFY_CHANNELS;
-    while (is_valid && event_records_next(&reader, &record)) {
-        is_valid = record.key.size <= LIMIT_KEY_BYTES;
-    }
-    if (!is_valid || !reader_finished(&reader)) {
+    if (reader.failed || scope > SCOPE_CLUSTER || channels > NOTIFY_CHANNELS ||
+        !event_records_are_valid(view_from(body, reader.position))) {
         return false;
     }
-    *ret_message =
-        (struct message_events){(enum event_scope)scope, channels, view_slice(body, start, body.size - start)};
+    *ret_message = (struct message_events){(enum event_scope)scope, channels, view_from(body, reader.position)};
     return true;
 }
 

@@ -393,6 +393,12 @@ class Node:
     def connect(self, timeout=WAIT_SECONDS):
         return Resp(self.port, timeout, self.host)
 
+    def connect_to_stay(self):
+        """A node that can serve no key closes its connections, but not those that have sent READONLY."""
+        connection = self.connect()
+        connection.command("READONLY")
+        return connection
+
     def ask(self, *words, idempotent=False):
         """Sends one command through a RetryingClient."""
         with RetryingClient(self, idempotent) as client:

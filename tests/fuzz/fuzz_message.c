@@ -591,11 +591,11 @@ static void check_publication(uint8_t kind, struct view body) {
     struct message_publish message;
     if (kind == MESSAGE_SUBSCRIBERS) {
         (void)message_decode_subscribers(body, &(struct message_subscribers){0});
-    } else if (kind == MESSAGE_PUBLISH) {
-        ENSURE(!message_decode_publish(body, &message) || message.channel.size + message.payload.size < body.size);
+    } else if (kind == MESSAGE_FEED_RECEIPT) {
+        (void)message_decode_feed_receipt(body, &(struct message_feed_receipt){0});
     } else if (message_decode_publication(body, &publication)) {
-        for (struct reader series = reader_of(publication.series); published_read(&series, &message);) {
-            ENSURE(message.channel.size + message.payload.size < publication.series.size);
+        for (struct reader series = reader_of(publication.contents); published_read(&series, &message);) {
+            ENSURE(message.channel.size + message.payload.size < publication.contents.size);
         }
     }
 }
@@ -641,7 +641,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         check_tracking(body);
     } else if (kind == MESSAGE_EVENTS || kind == MESSAGE_EXPIRY_PROGRESS) {
         check_events(kind, body);
-    } else if (kind == MESSAGE_PUBLISH || (kind >= MESSAGE_TO_SEQUENCE && kind <= MESSAGE_SUBSCRIBERS)) {
+    } else if (kind == MESSAGE_TO_GATEWAY || kind == MESSAGE_FEED_RECEIPT ||
+               (kind >= MESSAGE_TO_SEQUENCE && kind <= MESSAGE_SUBSCRIBERS)) {
         check_publication(kind, body);
     } else if (kind == MESSAGE_ABANDONED) {
         (void)message_decode_abandoned(body, &(uint64_t){0});

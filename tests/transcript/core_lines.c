@@ -441,7 +441,8 @@ static void print_parcel(struct rig *rig, struct view body) {
 
 static void print_publish(struct rig *rig, struct view body) {
     struct message_publish message;
-    assert_true(message_decode_publish(body, &message));
+    struct reader series = reader_of(body);
+    assert_true(published_read(&series, &message) && reader_finished(&series));
     print_format(&rig->log, "publish ");
     print_bytes(&rig->log, message.channel);
     print_format(&rig->log, " ");
@@ -470,10 +471,20 @@ static void print_publication(struct rig *rig, const struct frame *frame) {
         print_format(&rig->log, "#%u has %u subscribers", (unsigned)answer.number, answer.count);
         return;
     }
+    if (frame->kind == MESSAGE_FEED_RECEIPT) {
+        struct message_feed_receipt receipt;
+        assert_true(message_decode_feed_receipt(frame->body, &receipt));
+        print_format(&rig->log, "has up to #%u", (unsigned)receipt.number);
+        return;
+    }
     assert_true(message_decode_publication(frame->body, &message));
+    if (message.position.number == 0) {
+        print_format(&rig->log, "settled up to #%u", (unsigned)message.position.settled);
+        return;
+    }
     print_format(&rig->log, "%s #%u, ", frame->kind == MESSAGE_TO_SEQUENCE ? "sequence" : "deliver",
-                 (unsigned)message.number);
-    print_publish(rig, message.series);
+                 (unsigned)message.position.number);
+    print_publish(rig, message.contents);
 }
 
 static void print_notice(struct rig *rig, const struct frame *frame) {
@@ -502,9 +513,8 @@ static void print_word_of_members(struct rig *rig, const struct frame *frame) {
     case MESSAGE_STAGE:
         print_stage(rig, frame);
         break;
-    case MESSAGE_PUBLISH:
-        print_publish(rig, frame->body);
-        break;
+    case MESSAGE_FEED_RECEIPT:
+    case MESSAGE_TO_GATEWAY:
     case MESSAGE_TO_SEQUENCE:
     case MESSAGE_PUBLICATION:
     case MESSAGE_SUBSCRIBERS:

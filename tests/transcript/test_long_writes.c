@@ -114,7 +114,8 @@ static void a_long_write_without_replicas_at_its_end_writes_nothing(void **state
     begin(group, 'A', 0, REMOVAL);
     group_run(group, 100);
     group_disconnect(group, 'A', "BC");
-    assert_memory_equal(late_reply(group, 'A', 0), "-NOREPLICAS", 11);
+    assert_string_equal(late_reply(group, 'A', 0), "closed"); /* by a node that serves no key, after the reply */
+    assert_true(was_said(group_rig(group, 'A'), "client: -NOREPLICAS"));
     assert_true(group_agree(group, "k", 'A', 'B'));
     group_free(group);
 }

@@ -225,7 +225,9 @@ static bool end_check(struct shard *shard, struct expiry_entry *entry, enum outc
         }
     }
     if (!is_announcer || (outcome != OUTCOME_BUSY && shard_wall(shard).ms > at_ms + GIVE_UP_MS)) {
-        shard->notifications->dropped += is_announcer ? 1 : 0;
+        if (is_announcer) {
+            notifications_report_loss(shard, SCOPE_REGION);
+        }
         expiry_queue_remove(shard, entry);
         return true;
     }

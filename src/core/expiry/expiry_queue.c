@@ -128,7 +128,7 @@ static void set_entry(struct shard *shard, const struct lookup *found, uint64_t 
         return;
     }
     if (at_ms <= found->taken_ms && queue->bytes > shard->load.budget.expiry_queue_bytes + OVERDUE_EXCESS_BYTES) {
-        shard->notifications->dropped++;
+        notifications_report_loss(shard, SCOPE_REGION);
         return;
     }
     const struct blob memory = blob_take(&queue->memory, sizeof(struct expiry_entry) + found->key.size);

@@ -1,23 +1,22 @@
-/* Carries keyspace events from the shard that raises them to every subscriber (docs/internals/notifications.md).
- *
- *     CLUSTER --> a gateway in each other region --> REGION --> its other nodes --> NODE --> their other shards
- *
- * A shard that has events with one scope also serves all narrower scopes. Nothing is stored or sent again.
- *
- * Invariants:
- * - An event reaches each shard at most once, and crosses to each other region at most once.
- * - The events of one shard keep their order, because each shard uses one peer channel to each node. */
+/* Takes keyspace events from the shard that raises them to the node's first shard, which publishes them
+ * (queries/publish.h, docs/internals/notifications.md). The events of one shard keep their order. */
 #ifndef GRAMME_CORE_LINKS_NOTIFICATIONS_H
 #define GRAMME_CORE_LINKS_NOTIFICATIONS_H
 
 #include "base/figure.h"
 #include "shared/origin.h"
+#include "wire/event_message.h"
 
 struct shard;
 
 struct notifications {
+    void (*publish)(struct shard *shard, const struct message_events *message); /* in the first shard */
+    struct instant *forwarded_at; /* by member: when it was last sent events to publish; NULL: none was */
+    bool has_loss;                /* that subscribers have not been told of */
+    enum event_scope loss_scope;
+    struct instant loss_reported_at;
     uint64_t raised;
-    uint64_t dropped; /* messages, once for each node or region that did not get one */
+    uint64_t dropped;
 };
 
 void notifications_publish(struct shard *shard, struct view records);
@@ -25,8 +24,12 @@ void notifications_publish(struct shard *shard, struct view records);
 void notifications_publish_at_coordinator(struct shard *shard, struct partition partition, struct view records);
 /* For what happens in each region by itself: expiry and eviction. */
 void notifications_publish_in_region(struct shard *shard, enum key_event event, struct view key);
+/* An event will not be raised, or may have been lost. Its subscribers are disconnected within a second. */
+void notifications_report_loss(struct shard *shard, enum event_scope scope);
 /* MESSAGE_EVENTS. */
 void notifications_receive(struct shard *shard, const struct source *source, struct view body);
+void notifications_peer_lost(struct shard *shard, struct member_index member);
+void notifications_tick(struct shard *shard);
 
 void notifications_figures(const struct shard *shard, const struct figure_list *list);
 

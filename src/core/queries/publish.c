@@ -1,7 +1,7 @@
 #include "queries/publish.h"
 
-#include "links/gateway.h"
 #include "links/lane.h"
+#include "links/notifications.h"
 #include "links/progress.h"
 #include "shared/shard_state.h"
 
@@ -13,20 +13,24 @@ struct publication {
     enum publication_state state;
     enum publish_mode mode;
     struct origin origin;
-    uint64_t number;
-    struct blob series;
+    const struct feed_entry *entry;
     uint32_t subscribers;
     uint32_t awaited_count;
     uint64_t awaited[LIMIT_MEMBERS / 64]; /* a bit for each member that has not answered */
 };
 
 static const struct partition of_first_shard = {0};
+static const struct origin nobody = {.kind = ORIGIN_NOBODY};
 
 static alarm_handler on_overdue;
 static delivery_handler on_delivered;
+static void publish_events(struct shard *shard, const struct message_events *events);
 
 void publish_init(struct shard *shard) {
     struct publish *publish = shard->publish;
+    feed_init(&publish->feeds[FEED_MESSAGES], FEED_MESSAGES);
+    feed_init(&publish->feeds[FEED_EVENTS], FEED_EVENTS);
+    shard->notifications->publish = publish_events;
     list_init(&publish->publications);
     map_init(&publish->by_number, 0);
     pool_init(&publish->pool, sizeof(struct publication), 32);
@@ -35,6 +39,8 @@ void publish_init(struct shard *shard) {
 }
 
 void publish_release(struct shard *shard) {
+    feed_release(&shard->publish->feeds[FEED_MESSAGES]);
+    feed_release(&shard->publish->feeds[FEED_EVENTS]);
     map_release(&shard->publish->by_number);
     pool_release(&shard->publish->pool);
     deliveries_release(&shard->publish->deliveries);
@@ -58,53 +64,14 @@ static struct publication *next_publication(const struct publish *publish, const
 
 /* ---- sending ---- */
 
-/* Messages of any size take the bulk channel, so that they keep their order and delay no request. */
-static struct buffer *output_to(struct shard *shard, struct member_index member) {
-    struct buffer *output = lane_output(shard, member, of_first_shard, BULK_BYTES);
-    bool is_full = output != NULL && buffer_size(output) > PUBLISH_BYTES_MAX;
-    shard->publish->dropped += output == NULL || is_full ? 1 : 0;
-    return is_full ? NULL : output;
-}
-
-static void send_unordered(struct shard *shard, struct member_index member, struct view series) {
-    struct message_publish message;
-    for (struct reader reader = reader_of(series); published_read(&reader, &message);) {
-        struct buffer *output = output_to(shard, member);
-        if (output != NULL) {
-            message_encode_publish(output, MESSAGE_PUBLISH, &message);
-        }
-    }
-}
-
-static void send_to_other_regions(struct shard *shard, struct view series) {
-    for (struct region region = {0}; region.value < ring_region_count(shard->ring); region.value++) {
-        struct member_index gateway;
-        if (gateway_find(shard, region, &gateway)) {
-            send_unordered(shard, gateway, series);
-        } else if (region.value != ring_home(shard->ring).value) {
-            shard->publish->dropped += ring_region_state(shard->ring, region) != REGION_EMPTY ? 1 : 0;
-        }
-    }
-}
-
-static bool is_neighbour(const struct shard *shard, struct member_index member) {
-    return ring_is_awaited(shard->ring, member) && ring_is_local(shard->ring, member) &&
-           !member_index_equal(member, shard->self);
-}
-
 static bool answers(const struct shard *shard, struct member_index member) {
     return member_index_equal(member, shard->self) ||
-           (is_neighbour(shard, member) && peer_is_reachable(shard, member, of_first_shard));
+           (feed_is_neighbour(shard, member) && peer_is_reachable(shard, member, of_first_shard));
 }
 
-/* The publication may have ended when this returns. */
+/* The publication may have been answered when this returns. */
 static void broadcast(struct shard *shard, const struct message_publication *message) {
-    for (struct member_index member = {0}; member.value < (uint16_t)ring_member_count(shard->ring); member.value++) {
-        struct buffer *output = is_neighbour(shard, member) ? output_to(shard, member) : NULL;
-        if (output != NULL) {
-            message_encode_publication(output, MESSAGE_PUBLICATION, message);
-        }
-    }
+    feed_broadcast(shard, &shard->publish->feeds[message->feed], message);
     deliveries_begin(shard, &shard->publish->deliveries, message);
 }
 
@@ -119,22 +86,54 @@ static struct member_index find_sequencer(const struct shard *shard) {
 
 static void send(struct shard *shard, const struct publication *publication) {
     const struct member_index sequencer = shard->publish->sequencer;
-    const struct message_publication message = {.origin = ring_member(shard->ring, shard->self)->id,
-                                                .run = shard->options.run,
-                                                .number = publication->number,
-                                                .only_counts = publication->mode == PUBLISH_COUNTED,
-                                                .series = blob_view(&publication->series)};
+    struct feed *feed = &shard->publish->feeds[FEED_MESSAGES];
+    const struct message_publication message = feed_send(shard, feed, publication->entry);
     if (publication->state == PUBLICATION_DIRECT || member_index_equal(sequencer, shard->self)) {
         broadcast(shard, &message);
         return;
     }
-    struct buffer *output = lane_output(shard, sequencer, of_first_shard, BULK_BYTES);
+    struct buffer *output = feed_output(shard, feed, sequencer);
     if (output != NULL) {
         message_encode_publication(output, MESSAGE_TO_SEQUENCE, &message);
     }
 }
 
-/* ---- the origin ---- */
+/* ---- keyspace events ---- */
+
+static void publish_events_in_region(struct shard *shard, const struct message_publication *events) {
+    struct feed *feed = &shard->publish->feeds[FEED_EVENTS];
+    const struct feed_entry *entry = feed_add(shard, feed, events);
+    struct message_publication message = feed_send(shard, feed, entry);
+    message.contents = events->contents; /* the entry may be gone before the listeners are done */
+    feed_broadcast(shard, feed, &message);
+    feed_let_go(shard, feed, entry);
+    deliveries_begin(shard, &shard->publish->deliveries, &message);
+}
+
+/* A region that is being added or removed coordinates no keys, so the first region that does serves its subscribers. */
+static bool announces_for(const struct shard *shard, struct region other) {
+    for (struct region region = {0}; region.value < ring_home(shard->ring).value; region.value++) {
+        if (ring_region_state(shard->ring, region) == REGION_SERVING) {
+            return false;
+        }
+    }
+    return ring_region_state(shard->ring, other) != REGION_SERVING;
+}
+
+static void publish_events(struct shard *shard, const struct message_events *events) {
+    const struct message_publication message = {.kind =
+                                                    events->records.size > 0 ? PUBLICATION_DELIVERS : PUBLICATION_LOSS,
+                                                .channels = events->channels,
+                                                .contents = events->records};
+    for (struct region region = {0}; region.value < ring_region_count(shard->ring); region.value++) {
+        if (events->scope == SCOPE_CLUSTER || announces_for(shard, region)) {
+            feed_send_to_region(shard, &shard->publish->feeds[FEED_EVENTS], region, &message);
+        }
+    }
+    publish_events_in_region(shard, &message);
+}
+
+/* ---- the origin of messages ---- */
 
 static bool is_awaited(const struct publication *publication, struct member_index member) {
     return (publication->awaited[member.value / 64] >> member.value % 64 & 1) != 0;
@@ -147,6 +146,7 @@ static void stop_awaiting(struct publication *publication, struct member_index m
 
 static void sequence(struct shard *shard, struct publication *publication) {
     publication->state = PUBLICATION_SEQUENCED;
+    shard->publish->sent_bytes += feed_entry_bytes(publication->entry);
     for (struct member_index member = {0}; member.value < (uint16_t)ring_member_count(shard->ring); member.value++) {
         if (answers(shard, member)) {
             publication->awaited[member.value / 64] |= UINT64_C(1) << member.value % 64;
@@ -156,17 +156,43 @@ static void sequence(struct shard *shard, struct publication *publication) {
     send(shard, publication);
 }
 
+static void send_waiting(struct shard *shard) {
+    struct publish *publish = shard->publish;
+    const struct feed *feed = &publish->feeds[FEED_MESSAGES];
+    while (feed->sent < feed->added && publish->sent_bytes < PUBLISH_WINDOW_BYTES) {
+        const struct publication *previous = find_publication(publish, feed->sent);
+        const struct member_index sequencer = find_sequencer(shard);
+        if (previous != NULL &&
+            (previous->state != PUBLICATION_SEQUENCED || !member_index_equal(sequencer, publish->sequencer))) {
+            return;
+        }
+        publish->sequencer = sequencer;
+        sequence(shard, find_publication(publish, feed->sent + 1));
+    }
+}
+
 static void restart_alarm(struct shard *shard) {
     struct publish *publish = shard->publish;
-    const uint64_t patience_ms = PUBLISH_PATIENCE_MS + progress_pace_ms(publish->bytes);
+    const uint64_t patience_ms = FEED_PATIENCE_MS + progress_pace_ms(publish->sent_bytes);
     timers_schedule(&shard->timers, &publish->overdue.timer, instant_after_ms(shard_now(shard), patience_ms));
 }
 
 static void answer(struct shard *shard, struct publication *publication) {
     const struct origin origin = publication->origin;
     const uint32_t count = htole32(publication->subscribers);
-    publication->origin = (struct origin){.kind = ORIGIN_NOBODY};
+    publication->origin = nobody;
     origin_answer(shard, &origin, &(struct result){.outcome = OUTCOME_DONE, .object = view_of(&count, sizeof(count))});
+}
+
+static void end(struct shard *shard, struct publication *publication) {
+    struct publish *publish = shard->publish;
+    answer(shard, publication);
+    list_remove(&publication->link);
+    map_remove(&publish->by_number, &publication->node);
+    publish->bytes -= feed_entry_bytes(publication->entry);
+    publish->sent_bytes -= feed_entry_bytes(publication->entry);
+    feed_let_go(shard, &publish->feeds[FEED_MESSAGES], publication->entry);
+    pool_give(&publish->pool, publication);
 }
 
 /* Ends the publications that await nobody, and sends those that have waited for that. An answer can begin another
@@ -174,65 +200,61 @@ static void answer(struct shard *shard, struct publication *publication) {
 static void advance(struct shard *shard) {
     struct publish *publish = shard->publish;
     struct publication *first;
+    bool has_ended_one = false;
     if (publish->is_advancing) {
         return;
     }
     publish->is_advancing = true;
+    send_waiting(shard);
     while ((first = first_publication(publish)) != NULL && first->awaited_count == 0) {
-        restart_alarm(shard);
-        if (first->state == PUBLICATION_WAITING) {
-            publish->sequencer = find_sequencer(shard);
-            for (struct publication *next = first; next != NULL; next = next_publication(publish, next)) {
-                sequence(shard, next);
-            }
-            continue;
-        }
-        answer(shard, first);
-        list_remove(&first->link);
-        map_remove(&publish->by_number, &first->node);
-        publish->bytes -= sizeof(*first) + first->series.size;
-        blob_give(&shard->blobs, &first->series);
-        pool_give(&publish->pool, first);
+        end(shard, first);
+        has_ended_one = true;
+        send_waiting(shard);
     }
     publish->is_advancing = false;
     if (first == NULL) {
         timers_cancel(&shard->timers, &publish->overdue.timer);
+    } else if (has_ended_one || !timer_is_scheduled(&publish->overdue.timer)) {
+        restart_alarm(shard);
     }
 }
 
-static void begin(struct shard *shard, struct view series, enum publish_mode mode, const struct origin *origin) {
+static void begin(struct shard *shard, const struct message_publication *message, enum publish_mode mode,
+                  const struct origin *origin) {
     struct publish *publish = shard->publish;
-    const struct publication *last = find_publication(publish, publish->last_number);
     struct publication *publication = pool_take(&publish->pool);
     *publication = (struct publication){
-        .mode = mode, .origin = *origin, .number = ++publish->last_number, .series = blob_copy(&shard->blobs, series)};
-    publish->bytes += sizeof(*publication) + series.size;
+        .mode = mode, .origin = *origin, .entry = feed_add(shard, &publish->feeds[FEED_MESSAGES], message)};
+    publish->bytes += feed_entry_bytes(publication->entry);
     list_push_back(&publish->publications, &publication->link);
-    map_insert(&publish->by_number, &publication->node, publication->number);
-    if (last != NULL && last->state == PUBLICATION_SEQUENCED && !publish->is_advancing &&
-        member_index_equal(publish->sequencer, find_sequencer(shard))) {
-        publish->is_advancing = true;
-        sequence(shard, publication);
-        publish->is_advancing = false;
-    }
+    map_insert(&publish->by_number, &publication->node, publication->entry->number);
     advance(shard);
 }
 
 void publish_begin(struct shard *shard, const struct operation *operation, const struct origin *origin) {
     const enum publish_mode mode = (enum publish_mode)operation->publish.mode;
+    const struct message_publication publication = {
+        .kind = mode == PUBLISH_COUNTED ? PUBLICATION_COUNTS : PUBLICATION_DELIVERS, .contents = operation->value};
     struct message_publish message;
     if (mode != PUBLISH_COUNTED) {
         for (struct reader reader = reader_of(operation->value); published_read(&reader, &message);) {
             shard->publish->spread++;
         }
-        send_to_other_regions(shard, operation->value);
+        for (struct region region = {0}; region.value < ring_region_count(shard->ring); region.value++) {
+            feed_send_to_region(shard, &shard->publish->feeds[FEED_MESSAGES], region, &publication);
+        }
     }
-    begin(shard, operation->value, mode, origin);
+    begin(shard, &publication, mode, origin);
 }
 
 static void take_answer(struct shard *shard, struct member_index from, const struct message_subscribers *message) {
+    struct feed *feed = &shard->publish->feeds[FEED_MESSAGES];
+    if (message->run != shard->options.run || feed->members == NULL) {
+        return;
+    }
+    feed_take_receipt(shard, feed, from, max_u64(message->number, feed->members[from.value].received));
     struct publication *publication = find_publication(shard->publish, message->number);
-    if (publication == NULL || message->run != shard->options.run || !is_awaited(publication, from)) {
+    if (publication == NULL || !is_awaited(publication, from)) {
         return;
     }
     publication->subscribers += message->count;
@@ -284,6 +306,8 @@ static void on_overdue(struct shard *shard, struct alarm *alarm) {
 
 void publish_peer_lost(struct shard *shard, struct member_index member) {
     struct publish *publish = shard->publish;
+    feed_peer_lost(shard, &publish->feeds[FEED_MESSAGES], member);
+    feed_peer_lost(shard, &publish->feeds[FEED_EVENTS], member);
     if (list_empty(&publish->publications) || peer_still_answers(shard, member, of_first_shard)) {
         return;
     }
@@ -296,17 +320,32 @@ void publish_peer_lost(struct shard *shard, struct member_index member) {
     advance(shard);
 }
 
+void publish_tick(struct shard *shard) {
+    struct publish *publish = shard->publish;
+    if (publish->has_dropped) {
+        publish->has_dropped = false;
+        begin(shard, &(struct message_publication){.kind = PUBLICATION_LOSS}, PUBLISH_DELIVERED, &nobody);
+    }
+    deliveries_tick(shard, &publish->deliveries);
+    feed_tick(shard, &publish->feeds[FEED_MESSAGES]);
+    feed_tick(shard, &publish->feeds[FEED_EVENTS]);
+}
+
 /* ---- messages ---- */
 
-void publish_on_unordered(struct shard *shard, const struct source *source, struct view body) {
-    struct message_publish message;
-    if (source->lane == NULL || !shard_is_first(shard) || !message_decode_publish(body, &message)) {
+void publish_on_remote(struct shard *shard, const struct source *source, struct view body) {
+    struct message_publication message;
+    if (source->lane == NULL || !shard_is_first(shard) || !message_decode_publication(body, &message)) {
         return;
     }
-    if (shard->publish->bytes <= PUBLISH_BYTES_MAX) {
-        begin(shard, body, PUBLISH_DELIVERED, &(struct origin){.kind = ORIGIN_NOBODY});
+    message.remote = message.position;
+    if (message.feed == FEED_EVENTS) {
+        publish_events_in_region(shard, &message);
+    } else if (shard->publish->bytes <= PUBLISH_BACKLOG_BYTES_MAX) {
+        begin(shard, &message, PUBLISH_DELIVERED, &nobody);
     } else {
-        shard->publish->dropped++;
+        shard->publish->has_dropped = true;
+        shard->publish->feeds[FEED_MESSAGES].skipped++;
     }
 }
 
@@ -341,20 +380,29 @@ void publish_on_subscribers(struct shard *shard, const struct source *source, st
     }
 }
 
+void publish_on_receipt(struct shard *shard, const struct source *source, struct view body) {
+    struct message_feed_receipt receipt;
+    if (source->lane != NULL && message_decode_feed_receipt(body, &receipt) && receipt.run == shard->options.run) {
+        feed_take_receipt(shard, &shard->publish->feeds[receipt.feed], source->lane->peer->member, receipt.number);
+    }
+}
+
 /* ---- notes between shards ---- */
 
 void core_send_note(struct shard *shard, uint32_t to_shard, struct view note) {
-    message_encode_publish(mail_output(shard, to_shard), MESSAGE_SHOWN, &(struct message_publish){.payload = note});
+    struct buffer *output = mail_output(shard, to_shard);
+    const size_t frame = frame_begin(output, MESSAGE_SHOWN);
+    write_bytes(output, note);
+    frame_end(output, frame);
 }
 
 void publish_on_note(struct shard *shard, const struct source *source, struct view body) {
-    struct message_publish message;
-    if (source->lane == NULL && message_decode_publish(body, &message)) {
-        NOTIFY_LISTENERS(shard, on_note, source->shard, message.payload)
+    if (source->lane == NULL) {
+        NOTIFY_LISTENERS(shard, on_note, source->shard, body)
     }
 }
 
 void publish_figures(const struct shard *shard, const struct figure_list *list) {
     figure_count(list, VIEW("gramme_published"), shard->publish->spread);
-    figure_count(list, VIEW("gramme_publish_dropped"), shard->publish->dropped);
+    figure_count(list, VIEW("gramme_publish_dropped"), shard->publish->feeds[FEED_MESSAGES].skipped);
 }

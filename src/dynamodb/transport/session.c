@@ -551,6 +551,24 @@ void http_session_close(struct http_session *session) {
     heap_give(session);
 }
 
+/* A request that has begun still gets its reply. */
+static void dismiss(struct http_session *session) {
+    session->is_draining = true;
+    session->phase = session->phase == PHASE_IDLE && buffer_size(&session->input) == 0 ? PHASE_ENDED : session->phase;
+}
+
+uint32_t http_sessions_dismiss(struct transport *transport, struct instant opened_by) {
+    uint32_t count = 0;
+    LIST_FOR_EACH (struct http_session, session, link, &transport->sessions) {
+        if (!session->is_draining && !has_ended(session) && session->opened.ns <= opened_by.ns) {
+            dismiss(session);
+            transport->options.driver.wake(transport->options.driver.self, session->handle);
+            count++;
+        }
+    }
+    return count;
+}
+
 static void expire_stranger(struct http_session *session, struct instant now) {
     if (session->origin != HTTP_FROM_STRANGER || session->has_authenticated) {
         return;
@@ -558,8 +576,7 @@ static void expire_stranger(struct http_session *session, struct instant now) {
     if (session->stranger_deadline.ns == 0) {
         session->stranger_deadline.ns = now.ns + HTTP_STRANGER_TIMEOUT_MS * NS_PER_MS;
     } else if (now.ns > session->stranger_deadline.ns) {
-        session->is_draining = true; /* a request that has begun still gets its reply */
-        session->phase = session->phase == PHASE_IDLE ? PHASE_ENDED : session->phase;
+        dismiss(session);
     }
 }
 

@@ -66,6 +66,8 @@ void http_session_tick(struct http_session *session, struct moment moment);
 void http_session_hang_up(struct http_session *session);
 /* The node is stopping: the next reply ends the session. */
 void http_session_drain(struct http_session *session);
+/* Ends the sessions that were open at `opened_by`, each after the reply that it owes. Returns their number. */
+uint32_t http_sessions_dismiss(struct transport *transport, struct instant opened_by);
 
 /* The driver consumes what it sends, and then calls http_session_sent(). */
 struct buffer *http_session_output(struct http_session *session);

@@ -2,6 +2,7 @@
 #include "front/binding/binding.h"
 
 #include "front/binding/program.h"
+#include "front/dismissal.h"
 #include "front/monitoring/figures.h"
 #include "front/notifications.h"
 #include "front/scheduling/postponed.h"
@@ -118,6 +119,10 @@ static uint32_t on_published(void *self, const struct message_publish *message, 
                        : front_deliver(front, message->is_sharded, message->channel, message->payload);
 }
 
+static void on_feed_loss(void *self, enum feed_kind feed, struct instant lost_at) {
+    front_dismiss_subscribers(front_of(self), feed, lost_at);
+}
+
 static void on_note(void *self, uint32_t from_shard, struct view note) {
     front_shown(front_of(self), from_shard, note);
 }
@@ -165,6 +170,7 @@ static void add_listeners(struct binding *binding) {
                                                              .on_users_revoked = on_users_revoked,
                                                              .on_key_events = on_key_events,
                                                              .on_published = on_published,
+                                                             .on_feed_loss = on_feed_loss,
                                                              .on_note = on_note,
                                                              .on_question = on_question});
 }

@@ -243,6 +243,8 @@ void figures_list_stats(const struct figures *figures, const struct figure_list 
     figure_count(list, VIEW("gramme_pipeline_runs"), statistics->runs);
     figure_count(list, VIEW("gramme_repeated_reads"), statistics->rereads);
     figure_count(list, VIEW("gramme_transactions_unisolated"), statistics->unisolated_reads);
+    figure_count(list, VIEW("gramme_subscribers_disconnected"), statistics->dismissed_subscribers);
+    figure_count(list, VIEW("gramme_outage_disconnections"), statistics->dismissed_clients);
     figure_count(list, VIEW("expired_keys"), figures->keys.expired);
     figure_count(list, VIEW("evicted_keys"), figures->keys.evicted);
     figure_level(list, VIEW("pubsub_channels"), figures->channels[CHANNEL_PLAIN]);

@@ -179,7 +179,7 @@ def test_a_user_who_may_not_poll_skips_only_the_wait_for_earlier_writes():
 
 
 def test_the_log_names_the_client_of_each_flush():
-    with Cluster(2, settings={"replicas": 2}) as cluster, cluster.nodes[0].connect() as client:
+    with Cluster(2, settings={"replicas": 2}) as cluster, cluster.nodes[0].connect_to_stay() as client:
         node = cluster.nodes[0]
         run(node, [["ACL", "SETUSER", "ada", "on", "nopass", "~*", "+@all"]])
         cluster.kill(cluster.nodes[1])

@@ -85,7 +85,7 @@ def test_no_ok_while_a_reachable_node_does_not_answer(_):
     with Cluster(3, settings={**SETTINGS, "deadline-ms": 100}, room=OFFSET) as cluster:
         first, second, third = cluster.nodes
         third.pause()
-        with first.connect() as client:
+        with first.connect_to_stay() as client:
             for line in ("CLIENT PAUSE 0", "CLIENT UNPAUSE", "CLIENT KILL ID 1", "CLIENT UNBLOCK 1", "SCRIPT FLUSH",
                          "SCRIPT KILL", "FUNCTION KILL", "CONFIG SET slowlog-max-len 5", "CONFIG REWRITE",
                          "CONFIG RESETSTAT", "SLOWLOG RESET", "LATENCY RESET", "HOTKEYS RESET", "ACL LOG RESET"):

@@ -175,7 +175,7 @@ def test_a_node_that_falls_silent_is_missed_says_so_and_comes_back():
         began = time.monotonic()
         eventually(lambda: all_say(others, silent, "dead"), 9, "the others miss it")
         missed = time.monotonic() - began
-        with silent.connect() as connection:
+        with silent.connect_to_stay() as connection:
             try:
                 connection.command("SET", "alone", "v")
                 assert False, "one node is not two"

@@ -1,5 +1,6 @@
 """SUBSCRIBE and PUBLISH across real nodes, by redis-py and by hand."""
 
+import contextlib
 import socket
 import sys
 import threading
@@ -7,7 +8,7 @@ import threading
 import redis
 from redis.cluster import ClusterNode, RedisCluster
 
-from harness import DEV_MOVED_PORT_OFFSET, Cluster, ReplyError, run_tests, wait_until
+from harness import DEV_MOVED_PORT_OFFSET, Cluster, ReplyError, encode, run_tests, wait_until
 
 
 class Listener:
@@ -110,7 +111,7 @@ def test_a_listener_that_does_not_read_is_closed_and_harms_nobody():
         with second.connect() as lazy, first.connect() as connection:
             assert lazy.command("SUBSCRIBE", "flood") == [b"subscribe", b"flood", 1]
 
-            def is_closed_by_a_flood():  # of which a link that is behind carries only a part
+            def is_closed_by_a_flood():
                 for _ in range(50):
                     connection.command("PUBLISH", "flood", "x" * 1_000_000)
                 return second.info("clients")["connected_clients"] == "1"
@@ -118,6 +119,26 @@ def test_a_listener_that_does_not_read_is_closed_and_harms_nobody():
             assert connection.command("SET", "a", "1") == "OK"
         with second.connect() as connection:
             assert connection.command("GET", "a") == b"1"
+
+
+def test_a_burst_that_exceeds_the_buffers_between_nodes_does_not_vanish():
+    """The receiving node is frozen at first, as if its link were slow. The subscriber may only be disconnected."""
+    count, payload = 48, b"x" * 1_000_000
+    with Cluster(2, settings={"storage": "memory", "partitions": 16, "replicas": 2}) as cluster:
+        first, second = cluster.nodes
+        with second.connect() as subscriber, first.connect() as publisher:
+            subscriber.command("SUBSCRIBE", "burst")
+            second.pause()
+            publisher.send(b"".join(encode("PUBLISH", "burst", payload) for _ in range(count)))
+            second.resume()
+            for _ in range(count):
+                publisher.read_reply()
+            publisher.command("PUBLISH", "burst", "end")
+            received = 0
+            with contextlib.suppress(ConnectionError):
+                while subscriber.read_reply()[2] == payload:
+                    received += 1
+                assert received == count
 
 
 def test_cluster_clients_publish_and_listen():

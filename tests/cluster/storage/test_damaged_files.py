@@ -76,9 +76,8 @@ def test_one_flipped_bit_is_mended_by_the_others():
         assert table in lost(node)[0], lost(node)
         assert node.process.pid != process.pid and node.is_running(), "the same process takes it up again"
         wait_until(lambda: is_whole(node), "it has what the others have")
-        for other in cluster.nodes[:2]:
-            other.kill()
-        with node.connect() as connection:
+        with node.connect_to_stay() as connection:
+            cluster.kill(*cluster.nodes[:2])
             for number in range(0, 5000):
                 connection.send(encode("GRAMME.GET", f"key{number}", "R", "1"))
             wrong = [number for number in range(0, 5000)

@@ -84,9 +84,8 @@ def one_key_changed_and_one_removed(count):
         spent = sum(sum(info(node, "gramme_exchange_bytes")) for node in nodes) - before
         nodes[0].kill()
         nodes[1].kill()
-        with nodes[2].connect() as connection:
-            for number in (changed, removed, 0, count - 1):
-                assert connection.command("GRAMME.GET", key(number), "R", "1")[1] == value(number)
+        for number in (changed, removed, 0, count - 1):
+            assert nodes[2].ask("GRAMME.GET", key(number), "R", "1", idempotent=True)[1] == value(number)
         print(f"     {count} keys: ready after {ready:.1f} s, read after {read:.1f} s, equal after {mended:.1f} s; "
               f"{spent} bytes exchanged, {spent // 2} for each of the two")
         return read, mended, spent

@@ -316,6 +316,18 @@ static void test_a_stopping_node_announces_the_end(void **state) {
     assert_true(http_session_wants_close(rig.session) && !http_session_has_more(rig.session));
 }
 
+static void test_a_dismissed_client_gets_the_reply_that_it_is_owed(void **state) {
+    (void)state;
+    rig.defers = true;
+    send_text(REQUEST);
+    assert_int_equal(http_sessions_dismiss(&rig.transport, rig.moment.now), 1);
+    assert_int_equal(http_sessions_dismiss(&rig.transport, rig.moment.now), 0);
+    assert_false(http_session_wants_close(rig.session));
+    rig.caller.reply(rig.caller.self, 200, VIEW("{}"));
+    expect_reply("Connection: close");
+    assert_true(http_session_wants_close(rig.session));
+}
+
 static void test_who_may_act_as_default(void **state) {
     (void)state;
     reconnect(HTTP_FROM_STRANGER);
@@ -390,6 +402,7 @@ int main(void) {
         WITH_RIG(test_only_half_sent_requests_time_out),
         WITH_RIG(test_a_client_that_does_not_read_is_stopped),
         WITH_RIG(test_a_stopping_node_announces_the_end),
+        WITH_RIG(test_a_dismissed_client_gets_the_reply_that_it_is_owed),
         WITH_RIG(test_a_killed_session_starts_no_more_requests),
         WITH_RIG(test_who_may_act_as_default),
         WITH_RIG(test_the_service_asks_for_the_users_rights),

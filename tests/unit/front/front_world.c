@@ -293,7 +293,8 @@ static struct view do_transaction(struct world *world, const struct operation *o
 
 static struct view do_publish(struct world *world, const struct operation *operation) {
     struct message_publish message;
-    assert_true(message_decode_publish(operation->value, &message));
+    struct reader series = reader_of(operation->value);
+    assert_true(published_read(&series, &message) && reader_finished(&series));
     const uint32_t count = htole32(front_deliver(world->front, message.is_sharded, message.channel, message.payload));
     world->published++;
     return arena_copy(&world->arena, view_of(&count, sizeof(count)));

@@ -25,7 +25,7 @@ static void a_message_has_only_the_selected_events(void **state) {
     struct message_events message;
     (void)state;
     event_records_add(&records, NOTIFY_NEW | NOTIFY_GENERIC, &events, VIEW("k"));
-    message_encode_events(&frames, &(struct message_events){SCOPE_NODE, NOTIFY_KEYEVENT, buffer_view(&records)});
+    message_encode_events(&frames, &(struct message_events){SCOPE_CLUSTER, NOTIFY_KEYEVENT, buffer_view(&records)});
     const struct view body = body_of(&frames, MESSAGE_EVENTS);
     assert_true(view_equal(body, VIEW("\x01\x02\x42\x01k\x03\x01k")));
     assert_true(message_decode_events(body, &message));
@@ -39,7 +39,7 @@ static void malformed_messages_are_rejected(void **state) {
     struct message_events message;
     (void)state;
     assert_false(message_decode_events(VIEW("\x01"), &message));
-    assert_false(message_decode_events(VIEW("\x04\x02"), &message));
+    assert_false(message_decode_events(VIEW("\x02\x02"), &message));
     assert_false(message_decode_events(VIEW("\x01\x04"), &message));
     assert_false(message_decode_events(VIEW("\x01\x02\x03\x02k"), &message));
 }
