@@ -730,7 +730,29 @@ void scatter_continue(struct front *front, struct session *session) {
 
 /* ---- replies from results ---- */
 
+/* Whether the client has sent anything behind the command. */
+static bool is_followed(const struct pending *pending) {
+    const struct session *session = pending != NULL ? pending->session : NULL;
+    return session != NULL && !session->is_on_copies &&
+           (pending->next != NULL || session->received_bytes > session->order.begun_until);
+}
+
+/* In Redis, NOREPLICAS holds for all writes alike, so go-redis sends a whole pipeline again if its first reply has that
+ * code. Here the writes behind it may succeed, and would then be repeated. No library acts on NOQUORUM. */
+static struct view with_safe_code(const struct answer *answer, struct view text) {
+    const struct view unsafe = VIEW("NOREPLICAS ");
+    const struct view safe = VIEW("NOQUORUM ");
+    if (!view_starts_with(text, unsafe) || !is_followed(answer->pending)) {
+        return text;
+    }
+    const struct view reason = view_from(text, unsafe.size);
+    uint8_t *changed = arena_take(answer->arena, safe.size + reason.size);
+    view_store(view_store(changed, safe), reason);
+    return view_of(changed, safe.size + reason.size);
+}
+
 void answer_error(struct answer *answer, struct view text) {
+    text = with_safe_code(answer, text);
     latency_error(answer->front, text);
     resp_write_error(answer->reply, text);
 }

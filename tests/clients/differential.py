@@ -352,7 +352,7 @@ def ask_unless_refused(port, commands):
     """Returns None if the node asks for a retry, as it does when it cannot list its keys yet."""
     replies = ask(port, commands)
     errors = [str(reply) for reply in replies if isinstance(reply, harness.ReplyError)]
-    return None if any(error.startswith(("BUSY this node", "LOADING some nodes")) for error in errors) else replies
+    return None if any(error.startswith(("BUSY this node", "NOQUORUM some nodes")) for error in errors) else replies
 
 
 def keys_of(port, commands):

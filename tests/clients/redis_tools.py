@@ -17,7 +17,7 @@ from servers import harness
 KEYS = 100
 PAUSE_S = 0.5
 CONNECTION_ERRORS = re.compile(r"could not connect|connection re|server closed|broken pipe|I/O error|reading from the server"
-                               r"|can't connect|writing to the server|LOADING", re.IGNORECASE)
+                               r"|can't connect|writing to the server|LOADING|catching up", re.IGNORECASE)
 
 
 class Failed(Exception):
@@ -345,11 +345,11 @@ TOOLS = {"benchmark": Benchmark, "--pipe": Pipe, "--cluster check": ClusterCheck
 
 
 def knows_keys(port):
-    """A node that has just started says LOADING while it asks the others what it may lack."""
+    """A node that has just started refuses to count while it asks the others what it may lack."""
     try:
         return ask(port, "DBSIZE") >= 0
     except harness.ReplyError as error:
-        if "LOADING" in str(error):
+        if "LOADING" in str(error) or "catching up" in str(error):
             return False
         raise
 

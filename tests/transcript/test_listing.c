@@ -149,7 +149,7 @@ static void who_may_lack_data_says_so(void **state) {
     step_end(rig);
     rig_forget(rig);
     client(rig, "DBSIZE");
-    says(rig, "client: -LOADING...");
+    says(rig, "client: -NOQUORUM...");
     rig_free(rig);
 }
 

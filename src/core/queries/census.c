@@ -555,7 +555,7 @@ static void refuse_short(struct shard *shard, struct census *census) {
         refuse(shard, census, OUTCOME_NOQUORUM, "");
     } else {
         refuse(shard, census, OUTCOME_REFUSED,
-               "LOADING some nodes are still catching up and may lack keys; retry shortly");
+               "NOQUORUM some nodes are still catching up and may lack keys; retry shortly");
     }
 }
 

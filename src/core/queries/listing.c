@@ -334,7 +334,7 @@ static void walk(struct shard *shard, struct listing_request *request) {
             continue;
         }
         if (!request->is_share && !is_whole(shard, partition)) {
-            refuse(shard, request, "LOADING this node is still catching up and may lack keys; retry shortly");
+            refuse(shard, request, "NOQUORUM this node is still catching up and may lack keys; retry shortly");
             return;
         }
         if (tell_by_tree(shard, request, partition)) {

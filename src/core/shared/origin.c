@@ -6,7 +6,7 @@
 static bool is_failure(const struct result *result) {
     if (result->outcome == OUTCOME_REFUSED) {
         return view_starts_with(result->detail, VIEW("IOERR ")) || view_starts_with(result->detail, VIEW("BUSY ")) ||
-               view_starts_with(result->detail, VIEW("LOADING "));
+               view_starts_with(result->detail, VIEW("NOQUORUM "));
     }
     const bool is_postponed = result->outcome == OUTCOME_BUSY && result->context.size > 0;
     return result->outcome != OUTCOME_DONE && result->outcome != OUTCOME_UNCHANGED && !is_postponed;

@@ -21,7 +21,7 @@
     "With `answers-for cluster`, any node answers for the whole cluster, even while nodes are down, and reports each " \
     "key that `GET` would find once. With `answers-for node`, and on the port for Redis Cluster clients, a node "      \
     "reports only the slots that `CLUSTER SLOTS` assigns to it. The reply is `-NOQUORUM` while too few replicas of "   \
-    "some keys are reachable, and `-LOADING` while replicas are catching up."
+    "some keys are reachable, or while replicas are catching up."
 #define UNKNOWN_USE                                                                                                    \
     "No node sees all reads of a key. To remove unused keys, renew a TTL with `GETEX`, or use an [eviction "           \
     "policy](../guide/cache.md)."

@@ -31,12 +31,12 @@ def count(nodes):
     return total
 
 
-def count_or_loading(nodes):
+def count_if_known(nodes):
     """None while one of them says that it may lack data."""
     try:
         return count(nodes)
     except ReplyError as error:
-        assert "LOADING" in str(error), error
+        assert "catching up" in str(error), error
         return None
 
 
@@ -79,7 +79,7 @@ def test_types_are_told_apart():
         with Cluster(3, settings=settings, room=4) as cluster:
             keys = make_of_each_type(cluster.nodes[0], 20)
             asked = cluster.nodes if answers_for == "node" else cluster.nodes[1:2]
-            wait_until(lambda: count_or_loading(asked) == 20 * len(keys), "each node has the keys that it lists")
+            wait_until(lambda: count_if_known(asked) == 20 * len(keys), "each node has the keys that it lists")
             for kind, expected in keys.items():
                 for options in ((), ("COUNT", 1000)):
                     found = [key for node in asked for key in scan(node, "TYPE", kind.upper(), *options)[0]]
@@ -97,7 +97,7 @@ def live_through(kind):
         nodes = cluster.nodes
         keys = [f"key:{index}" for index in range(KEYS)]
         fill(nodes[0], keys)
-        wait_until(lambda: count_or_loading(nodes) == KEYS, "every owner has every key")
+        wait_until(lambda: count_if_known(nodes) == KEYS, "every owner has every key")
         told_once(nodes, keys)
         shown = [scan(node)[0] for node in nodes]
         assert all(len(part) > KEYS / 8 for part in shown), [len(part) for part in shown]
@@ -124,19 +124,19 @@ def live_through(kind):
         told_once(nodes, kept)
 
         nodes[3].kill()
-        wait_until(lambda: count_or_loading(nodes[:3]) == len(kept), "others show what it showed")
+        wait_until(lambda: count_if_known(nodes[:3]) == len(kept), "others show what it showed")
         told_once(nodes[:3], kept)
         if kind == "rocksdb":
             nodes[3].start()
             cluster.wait_ready()
-            wait_until(lambda: count_or_loading(nodes) == len(kept), "it shows its part again")
+            wait_until(lambda: count_if_known(nodes) == len(kept), "it shows its part again")
             told_once(nodes, kept)
             for node in nodes:
                 assert node.stop() == 0
             for node in nodes:
                 node.start()
             cluster.wait_ready()
-            wait_until(lambda: count_or_loading(nodes) == len(kept), "counts outlive a stop")
+            wait_until(lambda: count_if_known(nodes) == len(kept), "counts outlive a stop")
             told_once(nodes, kept)
             with nodes[0].connect() as connection:
                 assert connection.command("FLUSHALL") == "OK"
@@ -156,7 +156,7 @@ def test_what_stays_is_told_whatever_comes_and_goes():
     with Cluster(3, settings={"answers-for": "node", "storage": "memory", "partitions": 256}) as cluster:
         stay = [f"stay:{index}" for index in range(2000)]
         fill(cluster.nodes[0], stay)
-        wait_until(lambda: count_or_loading(cluster.nodes) == len(stay), "every owner has every key")
+        wait_until(lambda: count_if_known(cluster.nodes) == len(stay), "every owner has every key")
         load = subprocess.Popen(["redis-benchmark", "-p", str(cluster.nodes[1].port), "-t", "set", "-r", "5000", "-n",
                                  "100000000", "-c", "4", "-q"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         try:

@@ -190,7 +190,7 @@ def test_the_keys_of_a_slot(cluster):
         def listed(*words):
             replies = []
             harness.wait_until(lambda: replies.append(alone(connection, "CLUSTER", *words)) or
-                               not str(replies[-1]).startswith(("-BUSY", "-LOADING")), "the keys are listed")
+                               not str(replies[-1]).startswith(("-BUSY", "-NOQUORUM")), "the keys are listed")
             return replies[-1]
 
         assert [listed("COUNTKEYSINSLOT", number) for number in (slot, slot + 1, 0, 16383)] == [600, 0, 0, 0]

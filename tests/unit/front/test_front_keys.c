@@ -182,11 +182,12 @@ static void test_a_listing_that_fails(void **state) {
     struct world *world = *state;
     ask(world, "MSET k1 1 k2 2 x3 3 k4 4", "+OK\r\n");
     world->outcome = OUTCOME_REFUSED;
-    world->detail = "LOADING soon";
-    ask(world, "DBSIZE", "-LOADING soon\r\n");
-    ask(world, "SCAN 0", "-LOADING soon\r\n");
-    ask(world, "RANDOMKEY", "-LOADING soon\r\n");
+    world->detail = "NOQUORUM soon";
+    ask(world, "DBSIZE", "-NOQUORUM soon\r\n");
+    ask(world, "SCAN 0", "-NOQUORUM soon\r\n");
+    ask(world, "RANDOMKEY", "-NOQUORUM soon\r\n");
     world->outcome = OUTCOME_NOQUORUM;
+    world->detail = "";
     ask(world, "KEYS *", "-NOQUORUM too few of the key's replicas answered in time\r\n");
     world->outcome = OUTCOME_DONE;
 }
