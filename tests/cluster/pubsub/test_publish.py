@@ -121,24 +121,26 @@ def test_a_listener_that_does_not_read_is_closed_and_harms_nobody():
             assert connection.command("GET", "a") == b"1"
 
 
-def test_a_burst_that_exceeds_the_buffers_between_nodes_does_not_vanish():
-    """The receiving node is frozen at first, as if its link were slow. The subscriber may only be disconnected."""
-    count, payload = 48, b"x" * 1_000_000
+def check_burst(sender, receiver):
+    """The receiver is frozen at first, as if its link were slow. Its subscriber may be disconnected, but not skipped."""
+    count, payload = 60, b"x" * 1_000_000
+    with receiver.connect() as subscriber, sender.connect() as publisher:
+        subscriber.command("SUBSCRIBE", "burst")
+        receiver.pause()
+        publisher.send(encode("PUBLISH", "burst", payload) * count + encode("PUBLISH", "burst", "end"))
+        receiver.resume()
+        received = 0
+        with contextlib.suppress(ConnectionError):
+            while subscriber.read_reply()[2] == payload:
+                received += 1
+            assert received == count, received
+        assert all(publisher.read_reply() in (0, 1) for _ in range(count + 1))
+
+
+def test_a_burst_of_large_messages_does_not_vanish():
     with Cluster(2, settings={"storage": "memory", "partitions": 16, "replicas": 2}) as cluster:
-        first, second = cluster.nodes
-        with second.connect() as subscriber, first.connect() as publisher:
-            subscriber.command("SUBSCRIBE", "burst")
-            second.pause()
-            publisher.send(b"".join(encode("PUBLISH", "burst", payload) for _ in range(count)))
-            second.resume()
-            for _ in range(count):
-                publisher.read_reply()
-            publisher.command("PUBLISH", "burst", "end")
-            received = 0
-            with contextlib.suppress(ConnectionError):
-                while subscriber.read_reply()[2] == payload:
-                    received += 1
-                assert received == count
+        check_burst(*cluster.nodes)
+        check_burst(*reversed(cluster.nodes))  # either one is the sequencer
 
 
 def test_cluster_clients_publish_and_listen():
