@@ -22,10 +22,10 @@ static bool forward(struct shard *shard, struct member_index member, struct part
     if (output == NULL) {
         return false;
     }
-    if (notifications->forwarded_at == NULL) {
-        notifications->forwarded_at = ARENA_ZEROED(&shard->permanent, struct instant, shard_member_capacity(shard));
+    if (notifications->forwardings == NULL) {
+        notifications->forwardings = ARENA_ZEROED(&shard->permanent, struct forwarding, shard_member_capacity(shard));
     }
-    notifications->forwarded_at[member.value] = shard_now(shard);
+    notifications->forwardings[member.value].last_at = shard_now(shard);
     message_encode_events(output, message);
     return true;
 }
@@ -95,20 +95,39 @@ void notifications_report_loss(struct shard *shard, enum event_scope scope) {
     notifications->dropped++;
 }
 
-/* Forwarded events get their number only from the coordinator, so nobody else would miss them. */
 void notifications_peer_lost(struct shard *shard, struct member_index member) {
-    struct instant *forwarded_at = shard->notifications->forwarded_at;
-    if (forwarded_at == NULL || forwarded_at[member.value].ns == 0) {
+    if (shard->notifications->forwardings == NULL) {
         return;
     }
-    if (!shard_has_elapsed(shard, forwarded_at[member.value], ABANDON_MS) && !peer_is_leaving(peer_of(shard, member))) {
-        notifications_report_loss(shard, SCOPE_CLUSTER);
+    struct forwarding *forwarding = &shard->notifications->forwardings[member.value];
+    if (forwarding->last_at.ns != 0 && !shard_has_elapsed(shard, forwarding->last_at, ABANDON_MS)) {
+        forwarding->doubted_run = peer_of(shard, member)->run;
+        forwarding->doubted_at = shard_now(shard);
     }
-    forwarded_at[member.value].ns = 0;
+    forwarding->last_at.ns = 0;
+}
+
+/* A crash takes the last events of a node with it in any case, and disconnects nobody. */
+static void resolve_doubts(struct shard *shard) {
+    struct forwarding *forwardings = shard->notifications->forwardings;
+    const size_t members = forwardings != NULL ? ring_member_count(shard->ring) : 0;
+    for (struct member_index member = {0}; member.value < (uint16_t)members; member.value++) {
+        struct forwarding *forwarding = &forwardings[member.value];
+        const struct peer *peer = peer_of(shard, member);
+        if (forwarding->doubted_run == 0 || !peer_is_alive(shard, member) ||
+            !shard_has_elapsed(shard, forwarding->doubted_at, SILENCE_MOST_MS)) {
+            continue;
+        }
+        if (forwarding->doubted_run == peer->run) {
+            notifications_report_loss(shard, SCOPE_CLUSTER);
+        }
+        forwarding->doubted_run = 0;
+    }
 }
 
 void notifications_tick(struct shard *shard) {
     struct notifications *notifications = shard->notifications;
+    resolve_doubts(shard);
     if (notifications->has_loss && shard_has_elapsed(shard, notifications->loss_reported_at, LOSS_REPORT_MS)) {
         notifications->has_loss = false;
         notifications->loss_reported_at = shard_now(shard);

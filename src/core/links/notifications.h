@@ -9,10 +9,17 @@
 
 struct shard;
 
+/* Events that a member was sent to publish. They get their number only there, so nobody else would miss them. */
+struct forwarding {
+    struct instant last_at;    /* 0: none can be on their way */
+    uint64_t doubted_run;      /* the member's incarnation, if a connection was lost soon afterwards; otherwise 0 */
+    struct instant doubted_at; /* its other connections may outlive that one for a moment */
+};
+
 struct notifications {
     void (*publish)(struct shard *shard, const struct message_events *message); /* in the first shard */
-    struct instant *forwarded_at; /* by member: when it was last sent events to publish; NULL: none was */
-    bool has_loss;                /* that subscribers have not been told of */
+    struct forwarding *forwardings;                                             /* by member; NULL until the first */
+    bool has_loss; /* that subscribers have not been told of */
     enum event_scope loss_scope;
     struct instant loss_reported_at;
     uint64_t raised;
