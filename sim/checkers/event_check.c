@@ -2,7 +2,7 @@
 
 #include <stddef.h>
 
-enum { EXPIRED_WITHIN_MS = 1000, CRASH_WINDOW_MS = 300, RECONNECT_MS = 2000 };
+enum { EXPIRED_WITHIN_MS = 1000, CRASH_WINDOW_MS = 300 };
 
 struct expectation {
     uint32_t min[SEEN_EVENTS];
@@ -81,8 +81,8 @@ static const char *check_exact(const struct event_key *key, const struct expecta
     return is_alive && tally->last == SEEN_EXPIRED ? "`expired` came after the `set` that followed it" : NULL;
 }
 
-static const char *check_failover(struct event_check *check, const struct event_key *key,
-                                  const struct expectation *expected, const struct event_tally *tally) {
+static const char *check_failover(struct event_check *check, const struct expectation *expected,
+                                  const struct event_tally *tally) {
     const uint64_t at_ms = expected->final_expiry_ms;
     if (at_ms == 0 || expected->max[SEEN_EXPIRED] != 1 || expected->may_hide_renewal) {
         return NULL;
@@ -91,9 +91,7 @@ static const char *check_failover(struct event_check *check, const struct event_
     if (tally->counts[SEEN_EXPIRED] == 1) {
         return NULL;
     }
-    const bool lived_while_reconnecting =
-        key->writes[key->write_count - 1].sent_ms >= check->restart_ms && at_ms < check->restart_ms + RECONNECT_MS;
-    if (lived_while_reconnecting || (at_ms <= check->crash_ms && at_ms + CRASH_WINDOW_MS > check->crash_ms)) {
+    if (at_ms <= check->crash_ms && at_ms + CRASH_WINDOW_MS > check->crash_ms) {
         check->near_crash++;
         return NULL;
     }
@@ -117,7 +115,7 @@ const char *event_check_key(struct event_check *check, const struct event_key *k
         check->expiries += expected.min[SEEN_EXPIRED];
         return check_exact(key, &expected, tally);
     }
-    return key->demand == DEMAND_FAILOVER ? check_failover(check, key, &expected, tally) : NULL;
+    return key->demand == DEMAND_FAILOVER ? check_failover(check, &expected, tally) : NULL;
 }
 
 bool event_check_is_deaf(const struct event_key *key, const struct event_tally *tally, uint64_t since_ms) {

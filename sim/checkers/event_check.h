@@ -43,10 +43,9 @@ struct event_key {
 };
 
 struct event_check {
-    uint64_t crash_ms; /* of DEMAND_FAILOVER */
-    uint64_t restart_ms;
+    uint64_t crash_ms;        /* of DEMAND_FAILOVER */
     uint64_t expiries;        /* that had to be announced */
-    uint64_t near_crash;      /* that were excused, because of the crash or of half-connected nodes after the restart */
+    uint64_t near_crash;      /* that were excused, because they came just before the crash */
     uint64_t missed_renewals; /* `expired` events that were excused (docs/guide/notifications.md) */
 };
 

@@ -39,7 +39,7 @@ enum excuse {
     EXCUSE_LATE_EXPIRY,     /* one of the last reads repairs a replica, because an earlier one has recorded an expiry */
     EXCUSE_PURGE_UNDER_WAY, /* one of the last reads repairs a replica, while tombstones are being purged */
     EXCUSE_SILENT_NODE,     /* a live node is marked dead, just after a pause or a fault of the observer's link to it */
-    EXCUSE_EXPIRY_FAILOVER, /* `expired` is lost or repeated just before a crash or just after the restart */
+    EXCUSE_EXPIRY_FAILOVER, /* `expired` is lost or repeated just before a crash */
     EXCUSE_MISSED_RENEWAL,  /* `expired` comes from a node that has missed the end of the TTL */
     EXCUSE_EVICTING_DELETE, /* a command on a cache's key meets the delete that evicts the key */
     EXCUSE_CLOCKS_JUMPED,   /* a token or a stream iterator of DynamoDB has expired, because clocks were hours off */

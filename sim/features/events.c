@@ -39,7 +39,6 @@ static void run_failover(struct events *events) {
     events->check.crash_ms = event_clients_now_ms(&events->clients);
     node_crash(node, 0);
     write_for(events, DEMAND_FAILOVER, rng_between(&events->clients.rng, 10, 5000));
-    events->check.restart_ms = event_clients_now_ms(&events->clients);
     node_start(node);
     write_for(events, DEMAND_FAILOVER, 2000);
     pass_ms(events, RECOVERY_MS);
