@@ -11,7 +11,7 @@ static const struct event_write set_with_ttl = {SEEN_SET, WRITE_APPLIED, 5000, 1
 
 static void only_an_expiry_just_before_a_crash_may_be_lost(void **state) {
     const struct event_key key = {.demand = DEMAND_FAILOVER, .write_count = 1, .writes = {set_with_ttl}};
-    struct event_check check = {.crash_ms = 5299, .restart_ms = 9000};
+    struct event_check check = {.crash_ms = 5299};
     (void)state;
     assert_null(event_check_key(&check, &key, &key.tallies[0]));
     check.crash_ms = 5300;
