@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-enum { CAPACITY_LEAST = 64 };
+enum { CAPACITY_LEAST = 64, DOUBLED_BYTES_MAX = 1024 * 1024, SLACK_DIVISOR = 16 };
 
 void buffer_release(struct buffer *buffer) {
     free(buffer->data);
@@ -20,6 +20,16 @@ void buffer_shrink(struct buffer *buffer, size_t keep_bytes) {
     }
 }
 
+/* One large value gets little more than it needs, because the allocator may hand out pages that are resident already.
+ */
+static size_t next_capacity(size_t capacity, size_t needed) {
+    capacity = capacity < CAPACITY_LEAST ? CAPACITY_LEAST : capacity * 2;
+    while (capacity < needed && capacity < DOUBLED_BYTES_MAX) {
+        capacity *= 2;
+    }
+    return capacity < needed ? needed + needed / SLACK_DIVISOR : capacity;
+}
+
 /* Moving to the front is worth it only when at least as much was read as is still unread: each byte is then moved at
  * most once for each byte that was consumed. */
 uint8_t *buffer_reserve_slowly(struct buffer *buffer, size_t bytes) {
@@ -33,10 +43,7 @@ uint8_t *buffer_reserve_slowly(struct buffer *buffer, size_t bytes) {
             memmove(buffer->data, buffer->data + buffer->begin, unread);
         }
     } else {
-        size_t capacity = buffer->capacity < CAPACITY_LEAST ? CAPACITY_LEAST : buffer->capacity * 2;
-        while (capacity < unread + bytes) {
-            capacity *= 2;
-        }
+        const size_t capacity = next_capacity(buffer->capacity, unread + bytes);
         /* With nothing to leave behind, large memory can grow without a copy. */
         uint8_t *data = buffer->begin == 0 ? realloc(buffer->data, capacity) : malloc(capacity);
         ENSURE(data != NULL);

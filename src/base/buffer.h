@@ -19,6 +19,14 @@ void buffer_release(struct buffer *buffer);
 void buffer_clear(struct buffer *buffer);                     /* keeps the memory */
 void buffer_shrink(struct buffer *buffer, size_t keep_bytes); /* frees memory of an empty buffer above keep_bytes */
 
+/* For scratch space whose contents are no longer needed. It keeps its memory, unless one large value has grown it. */
+static inline void buffer_release_if_large(struct buffer *buffer) {
+    enum { KEPT_BYTES_MAX = 1024 * 1024 };
+    if (__builtin_expect(buffer->capacity > KEPT_BYTES_MAX, 0)) {
+        buffer_release(buffer);
+    }
+}
+
 static inline size_t buffer_size(const struct buffer *buffer) {
     return buffer->end - buffer->begin;
 }

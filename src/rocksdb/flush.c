@@ -123,6 +123,8 @@ static char *flush_large(struct rocksdb_leaf *leaf, enum leaf_family family, con
         bytes += entry.value.size;
         if (bytes >= BATCH_BYTES_MOST) {
             error = write_batch(leaf, batch);
+            rocksdb_writebatch_destroy(batch); /* it would keep its memory while the memtable is flushed */
+            batch = rocksdb_writebatch_create();
             bytes = 0;
         }
     }

@@ -42,6 +42,11 @@ void generation_init(struct generation *generation, size_t capacity, uint32_t ke
     };
 }
 
+void generation_expect_one_frame(struct generation *generation) {
+    (void)madvise(generation->image, generation->capacity,
+                  MADV_HUGEPAGE); /* it fails if the kernel has no huge pages */
+}
+
 void generation_release(struct generation *generation) {
     generation_unmap(generation->image, generation->capacity);
     generation_unmap((void *)generation->slots, generation->slot_count * sizeof(*generation->slots));

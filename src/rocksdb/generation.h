@@ -33,6 +33,8 @@ struct generation {
 void generation_init(struct generation *generation, size_t capacity, uint32_t keys);
 /* As many keys as a run of small records has in so many bytes. */
 uint32_t generation_keys_in(size_t bytes);
+/* The image will be filled at once, so huge pages save most of its page faults. */
+void generation_expect_one_frame(struct generation *generation);
 void generation_release(struct generation *generation);
 /* Before it is released: most of its memory goes back piece by piece. What it held is gone. */
 void generation_shed(struct generation *generation, struct pace *pace);

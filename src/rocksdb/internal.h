@@ -106,6 +106,9 @@ struct rocksdb_leaf {
     atomic_uint_fast64_t sync_delay_ns; /* the least of the last ones */
     atomic_uint_fast64_t memory_reads;
     atomic_uint_fast64_t disk_reads;
+    _Atomic size_t large_result_bytes;         /* of gets and scans that their shards have not finished with */
+    atomic_uint_fast64_t scans_alone_until_ns; /* see begin_scan() */
+    atomic_bool has_lone_scan;
 };
 
 struct rocksdb_port {
@@ -140,6 +143,7 @@ struct rocksdb_work {
     uint64_t token;
     enum leaf_completion_kind kind;
     enum leaf_status status;
+    size_t large_result_bytes; /* its part of the leaf's */
     /* Of a batch. */
     struct leaf_batch batch;
     enum durability durability;

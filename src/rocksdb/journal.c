@@ -186,6 +186,9 @@ static int begin_volume(struct journal *journal, size_t bytes, uint32_t records)
         is_usual ? journal_volume_reuse(take_spare(journal), journal->last_number + 1, seed)
                  : journal_volume_make(journal->last_number + 1, seed, least > capacity ? least : capacity,
                                        records > keys ? records : keys);
+    if (least > capacity) {
+        generation_expect_one_frame(&volume->generation);
+    }
     volume->keys_most = records > keys ? records : keys;
     error = create_file(journal, volume);
     if (error != 0) {
@@ -263,6 +266,16 @@ static bool takes(const struct journal_volume *volume, size_t bytes, uint32_t re
            records <= volume->keys_most - volume->generation.key_count;
 }
 
+/* A large value gets a volume of its own size, so a limit on their number is not enough. */
+static bool may_begin_volume(const struct journal *journal, size_t bytes) {
+    const struct journal_options *options = &journal->options;
+    const uint32_t unheld = journal->waiting - journal->held;
+    const bool has_memory =
+        unheld == 0 || options->bytes_max == 0 ||
+        atomic_load(&journal->memory_bytes) + bytes <= options->bytes_max + journal->held * options->volume_bytes;
+    return (unheld < options->waiting_most && has_memory) || journal->waiting < journal->stuck_limit;
+}
+
 /* The mutex is held, but for the time of waiting: somebody else may have begun a volume then. */
 static int make_room(struct journal *journal, size_t bytes, uint32_t records) {
     struct journal_volume *newest = atomic_load(&journal->newest);
@@ -270,8 +283,7 @@ static int make_room(struct journal *journal, size_t bytes, uint32_t records) {
         if (is_open(newest)) {
             end_volume(journal, newest);
         }
-        if (journal->waiting - journal->held < journal->options.waiting_most ||
-            journal->waiting < journal->stuck_limit) {
+        if (may_begin_volume(journal, bytes)) {
             return begin_volume(journal, bytes, records);
         }
         if (atomic_load(&journal->gives_up)) {
@@ -561,7 +573,9 @@ static bool is_oldest_awaited(const struct journal *journal) {
 
 uint64_t journal_leisure_ms(struct journal *journal, const struct journal_volume *volume) {
     pthread_mutex_lock(&journal->mutex);
-    uint64_t ms = is_oldest_awaited(journal) || journal->is_closing ? 0 : volume->filled_ms / LEISURE_PART;
+    const bool is_oversized = volume->generation.capacity > journal->options.volume_bytes;
+    uint64_t ms =
+        is_oldest_awaited(journal) || is_oversized || journal->is_closing ? 0 : volume->filled_ms / LEISURE_PART;
     pthread_mutex_unlock(&journal->mutex);
     return ms < LEISURE_LEAST_MS ? 0 : ms < LEISURE_MOST_MS ? ms : LEISURE_MOST_MS;
 }

@@ -56,6 +56,7 @@ struct journal_options {
     size_t volume_bytes;
     uint32_t waiting_most; /* ended volumes: another is begun only when one of them is gone */
     uint32_t held_max;     /* further ones that journal_hold_flushes() may keep */
+    size_t bytes_max;      /* of all volumes but the held ones, unless there is only one; 0: any */
     bool is_read_only;
     size_t first_spread; /* the first one has fewer bytes by up to so many, by chance */
     bool has_lost_power; /* since it was written: of what no sync has followed, any part may be gone without a trace */

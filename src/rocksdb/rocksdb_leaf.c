@@ -361,6 +361,7 @@ static bool open_journal(struct rocksdb_leaf *leaf, char ret_text[ROCKSDB_LEAF_T
     struct journal_options options = {
         .volume_bytes = leaf->options.write_buffer_bytes / 2,
         .waiting_most = VOLUMES_WAITING_MOST,
+        .bytes_max = leaf->options.wal_memory_bytes,
         .held_max = leaf->options.held_segments,
         .is_read_only = leaf->options.is_read_only,
         /* Owners are told to write the same. Were their volumes full at the same time, all of them would sort and merge

@@ -27,6 +27,8 @@ struct rocksdb_leaf;
 struct rocksdb_leaf_options {
     size_t write_buffer_bytes; /* two volumes of the journal; up to five are in memory before they are in tables */
     uint32_t held_segments;    /* how many more may stay in memory while tables are being ingested */
+    size_t wal_memory_bytes;   /* for segments that wait for their flush, unless there is only one; 0: any */
+    size_t read_memory_bytes;  /* for large results of gets and scans; further ones wait. 0: any */
     uint32_t reader_threads;   /* for reads of single records; scans have as many of their own */
     uint32_t sync_interval_ms; /* durability `interval` */
     bool writes_inline;        /* submit() may answer DONE, and then has waited for the operating system */

@@ -52,6 +52,10 @@ static void work_recycle(struct rocksdb_port *port, struct rocksdb_work *work) {
         rocksdb_pinnableslice_destroy(work->value);
         work->value = NULL;
     }
+    if (work->large_result_bytes > 0) {
+        atomic_fetch_sub(&port->leaf->large_result_bytes, work->large_result_bytes);
+        work->large_result_bytes = 0;
+    }
     leaf_batch_clear(&work->batch);
     buffer_shrink(&work->batch.entries, SPARE_BATCH_BYTES_MOST);
     buffer_shrink(&work->batch.patches, SPARE_BATCH_BYTES_MOST);
@@ -201,8 +205,18 @@ bool rocksdb_port_postpones(struct rocksdb_work *work) {
     return is_full;
 }
 
+static void count_large_result(struct rocksdb_leaf *leaf, struct rocksdb_work *work) {
+    enum { LARGE_DIVISOR = 8 };
+    const size_t bytes = work->value != NULL ? pinned_view(work->value).size : buffer_size(&work->run.entries.entries);
+    if (leaf->options.read_memory_bytes != 0 && bytes > leaf->options.read_memory_bytes / LARGE_DIVISOR) {
+        work->large_result_bytes = bytes;
+        atomic_fetch_add(&leaf->large_result_bytes, bytes);
+    }
+}
+
 void rocksdb_port_complete(struct rocksdb_work *work) {
     struct rocksdb_port *port = work->port;
+    count_large_result(port->leaf, work);
     pthread_mutex_lock(&port->mutex);
     bool was_empty = port->completions.first == NULL;
     port->completed_bytes += work->value != NULL ? pinned_view(work->value).size : 0;

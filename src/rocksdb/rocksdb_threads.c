@@ -12,6 +12,7 @@ enum {
     READS_AT_ONCE = 16,
     SYNC_SPREAD_PART = 4, /* of the interval: it may be shorter by so much */
     SYNC_STUCK_MS = 2000,
+    SCANS_ALONE_MS = 10000,
     GATHER_LEAST_US = 50, /* a sleep takes longer */
     GATHER_MOST_US = 500,
 };
@@ -288,14 +289,45 @@ bool rocksdb_leaf_write_inline(struct rocksdb_leaf *leaf, const struct leaf_batc
 
 /* ---- reading ---- */
 
+/* Each shard copies a large result a few times, so the shards must take turns. The wait is limited, because one shard
+ * that stands still must not stop the reads of all others. */
+static void await_memory(struct rocksdb_leaf *leaf) {
+    enum { WAIT_MS_MAX = 500 };
+    const struct timespec pause = {.tv_nsec = NS_PER_MS};
+    for (int ms = 0; ms < WAIT_MS_MAX && atomic_load(&leaf->large_result_bytes) > leaf->options.read_memory_bytes;
+         ms++) {
+        (void)nanosleep(&pause, NULL);
+    }
+}
+
+/* An iterator holds two values besides its page, so scans take turns while they meet values that fill the whole memory
+ * for results. Returns whether this one has the turn. */
+static bool begin_scan(struct rocksdb_leaf *leaf) {
+    const struct timespec pause = {.tv_nsec = NS_PER_MS};
+    const bool is_alone = instant_now().ns < atomic_load(&leaf->scans_alone_until_ns);
+    while (is_alone && atomic_exchange(&leaf->has_lone_scan, true)) {
+        (void)nanosleep(&pause, NULL);
+    }
+    await_memory(leaf);
+    return is_alone;
+}
+
 void *rocksdb_scanner_main(void *self) {
     struct rocksdb_leaf *leaf = self;
     struct work_list list;
     while (work_queue_take(&leaf->scans, (struct instant){0}, 1, &list)) {
         struct rocksdb_work *work = work_of(work_list_take(&list));
+        const bool is_alone = begin_scan(leaf);
         work->status = rocksdb_leaf_scan(leaf, work->family, buffer_view(&work->key), buffer_view(&work->to),
                                          leaf_run_visit, &work->run);
+        if (leaf->options.read_memory_bytes != 0 &&
+            buffer_size(&work->run.entries.entries) > leaf->options.read_memory_bytes) {
+            atomic_store(&leaf->scans_alone_until_ns, instant_after_ms(instant_now(), SCANS_ALONE_MS).ns);
+        }
         rocksdb_port_complete(work);
+        if (is_alone) {
+            atomic_store(&leaf->has_lone_scan, false);
+        }
     }
     return NULL;
 }
@@ -307,6 +339,7 @@ void *rocksdb_reader_main(void *self) {
         for (struct work_item *item = work_list_take(&list); item != NULL; item = work_list_take(&list)) {
             struct rocksdb_work *work = work_of(item);
             if (!rocksdb_port_postpones(work)) {
+                await_memory(leaf);
                 work->status = rocksdb_leaf_get(leaf, work->family, buffer_view(&work->key), &work->value);
                 rocksdb_port_complete(work);
             }

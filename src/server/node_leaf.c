@@ -58,6 +58,8 @@ static struct rocksdb_leaf_options options_within(uint64_t memory_limit) {
     if (memory_limit / 16 < options.write_buffer_bytes) {
         options.write_buffer_bytes = memory_limit / 16;
     }
+    options.wal_memory_bytes = memory_limit / 32 * 5;
+    options.read_memory_bytes = memory_limit / 16;
     const uint64_t segments = memory_limit / 6 / (options.write_buffer_bytes / 2);
     options.held_segments = segments < options.held_segments ? (uint32_t)segments : options.held_segments;
     return options;

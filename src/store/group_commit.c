@@ -170,6 +170,7 @@ uint64_t group_commit_end_turn(struct group_commit *group) {
     }
     struct flight *flight = &group->flights[group->flight_count++];
     flight->number = group->number++;
+    flight->bytes = buffer_size(&group->batch.entries);
     flight->durability = group->durability;
     move_tokens(&flight->tokens.own, &group->tokens.own);
     move_tokens(&flight->tokens.aside, &group->tokens.aside);
@@ -225,6 +226,14 @@ bool group_commit_next(struct group_commit *group, uint64_t *ret_token, enum sto
 
 size_t group_commit_backlog(const struct group_commit *group) {
     return group->flight_count == FLIGHTS ? buffer_size(&group->batch.entries) : 0;
+}
+
+size_t group_commit_unwritten_bytes(const struct group_commit *group) {
+    size_t bytes = buffer_size(&group->batch.entries);
+    for (size_t i = 0; i < group->flight_count; i++) {
+        bytes += group->flights[i].bytes;
+    }
+    return bytes;
 }
 
 bool group_commit_is_idle(const struct group_commit *group) {

@@ -24,6 +24,7 @@ struct batch_tokens {
 
 struct flight {
     uint64_t number;
+    size_t bytes;
     enum durability durability;
     struct batch_tokens tokens;
 };
@@ -81,6 +82,8 @@ void group_commit_synced(struct group_commit *group, enum leaf_status status);
 bool group_commit_next(struct group_commit *group, uint64_t *ret_token, enum storage_status *ret_status);
 /* Bytes that wait behind the batches under way; 0 while the next batch could go down at once. */
 size_t group_commit_backlog(const struct group_commit *group);
+/* Of the batch that is collecting, and of those under way. */
+size_t group_commit_unwritten_bytes(const struct group_commit *group);
 /* Nothing collects, is under way, or waits to be handed out. */
 bool group_commit_is_idle(const struct group_commit *group);
 

@@ -123,13 +123,20 @@ static void mark_dirty(struct object_buffer *buffer, struct object_entry *entry,
 void object_buffer_remove(struct object_buffer *buffer, struct object_entry *entry, uint64_t batch) {
     ENSURE(batch >= entry->batch);
     unlink_entry(entry);
+    buffer->dirty_bytes -= entry->dirty ? entry->record.size : 0;
     blob_give(&buffer->blobs, &entry->record);
     mark_dirty(buffer, entry, OBJECT_ABSENT, batch);
+}
+
+void object_buffer_write_unkept(struct object_buffer *buffer, struct object_entry *entry, uint64_t batch) {
+    object_buffer_remove(buffer, entry, batch);
+    entry->state = OBJECT_ERROR;
 }
 
 void object_buffer_write(struct object_buffer *buffer, struct object_entry *entry, struct view record, uint64_t batch) {
     ENSURE(batch >= entry->batch);
     unlink_entry(entry);
+    buffer->dirty_bytes += record.size - (entry->dirty ? entry->record.size : 0);
     if (record.size > 0 && record.size == entry->record.size) {
         memmove(entry->record.data, record.data, record.size);
     } else {
@@ -157,6 +164,7 @@ void object_buffer_settle(struct object_buffer *buffer, uint64_t batch) {
         list_remove(node);
         entry->dirty = false;
         buffer->dirty_count--;
+        buffer->dirty_bytes -= entry->record.size;
         if (!entry->reading) {
             list_push_back(&buffer->held, &entry->link);
         }

@@ -40,6 +40,7 @@ struct object_buffer {
     struct list dirty; /* ordered by batch */
     struct list held;  /* answers that hold for the turn alone */
     size_t dirty_count;
+    size_t dirty_bytes; /* of their records */
 };
 
 void object_buffer_init(struct object_buffer *buffer);
@@ -54,6 +55,8 @@ void object_buffer_fill(struct object_buffer *buffer, struct object_entry *entry
 void object_buffer_hold(struct object_buffer *buffer, struct object_entry *entry, enum object_state state);
 /* Any -> FOUND, dirty until `batch` is settled. Batches only grow. Copies the record, which may be the entry's own. */
 void object_buffer_write(struct object_buffer *buffer, struct object_entry *entry, struct view record, uint64_t batch);
+/* Any -> ERROR, dirty until `batch` is settled. It spares the copy of a record that nobody reads before then. */
+void object_buffer_write_unkept(struct object_buffer *buffer, struct object_entry *entry, uint64_t batch);
 /* Any -> ABSENT, dirty until `batch` is settled: what the leaf still has does not count. */
 void object_buffer_remove(struct object_buffer *buffer, struct object_entry *entry, uint64_t batch);
 /* The completion that `reading` announced has come. */

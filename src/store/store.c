@@ -14,6 +14,7 @@
 
 /* The memtable has a larger record for a while anyway, and a second copy would evict many small ones. */
 enum { WRITE_THROUGH_BYTES_MAX = 64 * 1024 };
+enum { KEPT_LOG_BYTES_MAX = 1024 * 1024 };
 
 struct store {
     struct leaf_port *port;
@@ -207,6 +208,10 @@ struct disk_space store_space_after_backlog(const struct store *store, struct di
     return disk_space_after(space, (uint64_t)group_commit_backlog(&store->group) * shards);
 }
 
+size_t store_unwritten_bytes(const struct store *store) {
+    return store->group.failed ? 0 : store->objects.dirty_bytes + group_commit_unwritten_bytes(&store->group);
+}
+
 static void begin_atomic(void *self) {
     struct store *store = self;
     store->was_behind = is_behind(store);
@@ -263,8 +268,12 @@ static enum storage_status write_record(void *self, enum storage_family of, stru
     uint8_t *to = group_commit_put(&store->group, leaf_family_of(of), object_entry_leaf_key(entry),
                                    SEAL_BYTES + record.size, durability);
     seal_write(to, record, entry->node.hash);
-    object_buffer_write(&store->objects, entry, record, store->group.number);
     /* Only a start reads vote records and log records. */
+    if (record.size > KEPT_LOG_BYTES_MAX && storage_holds_votes(partition)) {
+        object_buffer_write_unkept(&store->objects, entry, store->group.number);
+    } else {
+        object_buffer_write(&store->objects, entry, record, store->group.number);
+    }
     if (record.size > 0 && record.size <= WRITE_THROUGH_BYTES_MAX && !storage_holds_votes(partition)) {
         (void)record_cache_put(&store->cache, &name, blob_view(&entry->record));
     } else {

@@ -63,6 +63,8 @@ void store_end_turn(struct store *store);
 void store_allow_delay(struct store *store);
 
 size_t store_cache_bytes(const struct store *store);
+/* The memory of the records that the engine has not taken yet, which are in the store and in their batches. */
+size_t store_unwritten_bytes(const struct store *store);
 /* Sets the record cache's budget, up to `buffer_bytes`, and frees what is over it. This is safe within a step. */
 void store_limit_cache(struct store *store, size_t bytes);
 /* Deducts the writes that are queued for a slow disk, assuming that each of the node's shards has as many. */

@@ -276,6 +276,15 @@ static void append_bit_history(const struct object *object, const struct operati
     *computed = whole;
 }
 
+/* The reply of a plain SET does not depend on the old value. A large one would be copied into the receipt, and all the
+ * way to the client's node. */
+static bool omits_old_value(const struct operation *operation, const struct apply_env *env) {
+    enum { SMALL_OBJECT_BYTES_MAX = 2048 };
+    enum { USES_OLD = OPERATION_IF_ABSENT | OPERATION_IF_PRESENT | OPERATION_RETURN_OLD | OPERATION_TOMBSTONE };
+    return env->encoded.size > SMALL_OBJECT_BYTES_MAX && operation->kind == OPERATION_PUT &&
+           (operation->flags & (USES_OLD | OPERATION_PLAIN)) == OPERATION_PLAIN;
+}
+
 static struct result evaluate_put(const struct object *object, const struct operation *operation,
                                   const struct value *shown, const struct apply_env *env, struct effect *effect) {
     struct view bytes = operation->value;
@@ -308,6 +317,9 @@ static struct result evaluate_put(const struct object *object, const struct oper
     effect->value.format = has_history ? VALUE_FORMAT_EXTENDED : VALUE_FORMAT;
     effect->past = past_of(operation, object, env);
     effect->replaces_all = replaces_all(operation, env);
+    if (omits_old_value(operation, env)) {
+        return (struct result){.outcome = OUTCOME_DONE};
+    }
     return operation->kind == OPERATION_EDIT ? replied(env) : write_result(OUTCOME_DONE, object, operation, env);
 }
 

@@ -152,6 +152,7 @@ void leader_open(struct shard *shard, struct leader *leader, const struct log_he
     acceptor->has_followed = true;
     image.head = *head;
     acceptor_replace_log(shard, acceptor, &image);
+    buffer_release_if_large(&shard->acceptors->image);
     log_store_add_whole(shard, acceptor);
     acceptor_mark_unreported(shard, acceptor);
     voters_release(&leader->voters);

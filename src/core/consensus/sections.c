@@ -102,6 +102,7 @@ static void send_to(struct shard *shard, struct leader *leader, uint32_t place, 
     } else {
         stream_add_append(shard, member, &section);
     }
+    buffer_release_if_large(&shard->acceptors->image);
 }
 
 /* ---- all followers ---- */

@@ -221,6 +221,7 @@ void agreement_propose(struct shard *shard, struct request *request, struct view
     log_change_write(change, &(struct log_change){
                                  .kind = LOG_WRITE, .epoch = request->epoch, .latest = latest, .receipts = receipts});
     log_write_add(change, &(struct log_write){request->operation.key, delta});
+    buffer_release_if_large(&shard->encoded); /* it may have had the delta */
     const char *problem = leader_room_problem(leader, buffer_size(change));
     if (problem != NULL) {
         request_refuse(shard, request, view_of_string(problem));

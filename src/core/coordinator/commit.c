@@ -530,9 +530,13 @@ void commit_draft(struct shard *shard, struct request *request, struct copy *cop
     const struct element_write *elements = copy_elements(shard, effect);
     if (request_needs_leader(request) && !operation_is_sloppy(&request->operation)) {
         const uint64_t id = request->id;
+        const bool has_large_result = request->write.computed.size >= LARGE_VALUE_BYTES;
         propose(shard, request, copy, draft, effect);
         if (shard_traces_keys(shard) && request_find(shard, id) != NULL && !request_is_linearizable(request)) {
             trace_entry(shard, request, draft, elements, log);
+        }
+        if (has_large_result && request_find(shard, id) != NULL) {
+            blob_give(&shard->blobs, &request->write.computed); /* the log entry has the value now */
         }
         return;
     }

@@ -26,4 +26,6 @@ void shard_step_begin(struct shard *shard, struct moment moment) {
     shard->machine_wall = moment.wall;
     shard->moment = (struct moment){.now = moment.now, .wall = corrected_wall(&shard->median_clock, moment)};
     arena_reset(&shard->scratch);
+    buffer_release_if_large(&shard->encoded);
+    buffer_release_if_large(&shard->record);
 }

@@ -527,6 +527,24 @@ static void a_drain_waits_for_no_volume_that_is_begun_behind_it(void **state) {
     folder_remove(&folder);
 }
 
+/* Once it has given up, the journal fails an append that would have to wait. */
+static void large_volumes_are_limited_by_their_bytes(void **state) {
+    (void)state;
+    struct folder folder;
+    struct journal journal;
+    open_new(&folder, &journal);
+    journal.options.volume_bytes = VALUE_BYTES / 2;
+    journal.options.bytes_max = VALUE_BYTES + VALUE_BYTES / 2;
+    journal_give_up(&journal);
+    assert_int_equal(append(&journal, 1, VALUE_BYTES, false), 0);
+    assert_int_equal(append(&journal, 2, VALUE_BYTES, false), ECANCELED);
+    assert_int_equal(journal_retire(&journal, journal_oldest_full(&journal), &(struct pace){0}), 0);
+    assert_int_equal(append(&journal, 2, VALUE_BYTES, false), 0);
+    assert_int_equal(append(&journal, 3, 1, false), 0);
+    journal_close(&journal);
+    folder_remove(&folder);
+}
+
 /* A volume too large for the next to take over: its memory goes back to the kernel. */
 static struct journal_volume *fill_unusual_volume(struct journal *journal) {
     struct leaf_batch batch = {0};
@@ -589,6 +607,7 @@ int main(void) {
         cmocka_unit_test(a_frame_that_ends_in_the_zeros_is_dropped),
         cmocka_unit_test(a_flush_takes_its_time_only_while_there_is_some),
         cmocka_unit_test(a_drain_waits_for_no_volume_that_is_begun_behind_it),
+        cmocka_unit_test(large_volumes_are_limited_by_their_bytes),
         cmocka_unit_test(file_and_memory_of_a_volume_go_back_with_rests),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
