@@ -278,7 +278,7 @@ static void expect_nothing_reserved(struct player *player, struct node *node) {
     size_t bytes = budget->mail_bytes;
     uint32_t permits = 0;
     for (enum memory_use use = 0; use < MEMORY_USE_COUNT; use++) {
-        bytes += memory_budget_used(budget, use);
+        bytes += use != MEMORY_FOR_BACKLOG ? memory_budget_used(budget, use) : 0; /* measured, and not reserved */
     }
     for (enum memory_permit permit = 0; permit < PERMIT_COUNT; permit++) {
         permits += memory_permit_holder(budget, permit) != NULL ? 1 : 0;

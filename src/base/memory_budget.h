@@ -8,15 +8,23 @@
 #ifndef GRAMME_BASE_MEMORY_BUDGET_H
 #define GRAMME_BASE_MEMORY_BUDGET_H
 
+#include "base/limits.h"
+
 #include <stdatomic.h>
 #include <stddef.h>
 #include <stdint.h>
 
-enum { MEMORY_LARGE_BYTES = 64 * 1024 };
+enum {
+    MEMORY_LARGE_BYTES = 64 * 1024,
+    MEMORY_TINY_BYTES = 1024, /* of input, which every client may have however many there are */
+};
 
 enum memory_use {
-    MEMORY_FOR_CLIENTS, /* input, queued commands, parts of replies and unread replies */
-    MEMORY_FOR_WRITES,  /* the estimated needs of large writes in progress */
+    MEMORY_FOR_CLIENTS,     /* input, queued commands, parts of replies and unread replies */
+    MEMORY_FOR_SHORT_INPUT, /* the start of each client's input, which does not count for clients */
+    MEMORY_FOR_WRITES,      /* granted to large writes of any node (links/room_queue.h) */
+    MEMORY_FOR_ALLOWANCE,   /* this node's large writes that have not asked for room (links/room_claims.h) */
+    MEMORY_FOR_BACKLOG,     /* log entries, messages between nodes, and records on their way to the disk */
     MEMORY_FOR_LOCKS,
     MEMORY_FOR_SCRIPTS,
     MEMORY_FOR_TASKS, /* the large arenas of DynamoDB tasks, which also count for clients */
@@ -25,11 +33,16 @@ enum memory_use {
 
 enum memory_permit {
     PERMIT_RECEIVE, /* the rest of a large command */
-    PERMIT_WRITE,   /* next, so that smaller writes cannot starve a large one */
     PERMIT_GATHER,  /* the rest of a long reply */
     PERMIT_DECODE,  /* very many elements at once */
     PERMIT_TASK,    /* the rest of a large DynamoDB request */
     PERMIT_COUNT,
+};
+
+/* The first ticket in a shard's queue (links/room_queue.h). */
+struct memory_waiter {
+    _Atomic uint64_t number; /* 0: there is none */
+    _Atomic size_t bytes;
 };
 
 struct memory_budget {
@@ -37,10 +50,14 @@ struct memory_budget {
     size_t full_bytes;    /* of clients, beyond which there is no permit */
     size_t write_bytes;   /* a single write may need more */
     size_t transit_bytes; /* of results on their way to another node, or between shards */
+    size_t request_bytes; /* of one command, or of a queue for EXEC */
     _Atomic size_t used[MEMORY_USE_COUNT];
     _Atomic size_t mail_bytes; /* of large results between shards */
     _Atomic(const void *) permits[PERMIT_COUNT];
-    _Atomic uint64_t progress_ns; /* when a holder of much memory last made progress */
+    _Atomic uint64_t progress_ns;    /* when a holder of much memory last made progress */
+    _Atomic uint32_t waiting_writes; /* of this node's clients, for room at any node */
+    _Atomic uint64_t tickets;        /* issued so far */
+    struct memory_waiter first_waiters[LIMIT_SHARDS];
 };
 
 /* One shard's part of one use. */
@@ -50,6 +67,11 @@ struct memory_account {
 
 static inline size_t memory_budget_used(const struct memory_budget *budget, enum memory_use use) {
     return atomic_load_explicit(&budget->used[use], memory_order_relaxed);
+}
+
+/* So many clients have a little input that each may only add MEMORY_TINY_BYTES before it needs room. */
+static inline bool memory_budget_has_many_senders(const struct memory_budget *budget) {
+    return budget != NULL && memory_budget_used(budget, MEMORY_FOR_SHORT_INPUT) > budget->tight_bytes / 2;
 }
 
 /* The account now holds `bytes`. Returns what the whole node holds for that use. Without a budget, that is 0. */

@@ -137,6 +137,23 @@ bool core_queue_is_long(const struct shard *shard);
 /* Asks for a call of the listeners' `on_memory_poll` soon. */
 void core_poll_memory(struct shard *shard);
 
+/* A write that is large enough to need memory of its own, at this node and at the replicas of its keys. */
+struct room_request {
+    size_t value_bytes; /* that it writes; the core adds what its copies take */
+    size_t other_bytes;
+    const struct view *keys;
+    size_t key_count;
+    const struct operation *operation; /* optional; its keys count too */
+    bool cannot_wait;
+};
+
+/* Only for a node with a memory budget. Returns the id of a claim, or 0 if the request cannot wait and would have to. A
+ * memory poll follows if the claim gets its room later. The holder of a claim must not wait for another one. */
+uint64_t core_claim_room(struct shard *shard, const struct room_request *request);
+/* Both accept a claim of 0, which has no room. The second sets the claim to 0. */
+bool core_has_room(const struct shard *shard, uint64_t claim);
+void core_release_room(struct shard *shard, uint64_t *claim);
+
 /* Work of a front end that is too long for one step. */
 struct core_computation {
     void *self;

@@ -12,6 +12,7 @@
 #include "links/detection.h"
 #include "links/lane.h"
 #include "links/notifications.h"
+#include "links/room_claims.h"
 #include "members/cluster_version.h"
 #include "members/advance.h"
 #include "members/cluster_table.h"
@@ -52,6 +53,7 @@
 #include "wire/impaired_message.h"
 #include "wire/publish_message.h"
 #include "wire/removal_message.h"
+#include "wire/room_message.h"
 #include "wire/stage_message.h"
 #include "wire/witness_message.h"
 #include "links/impairment.h"
@@ -157,6 +159,7 @@ static const struct message_route routes[UINT8_MAX + 1] = {
     [MESSAGE_IMPAIRED] = {.of_one = impairment_receive},
     [MESSAGE_SPEED] = {.of_one = speed_receive},
     [MESSAGE_SPACE] = {.of_one = member_space_receive},
+    [MESSAGE_ROOM] = {.of_one = room_claims_receive},
     [MESSAGE_BALLOT] = {.of_one = election_on_ballot},
     [MESSAGE_VOTE] = {.of_one = election_on_vote},
     [MESSAGE_APPEND] = {.of_one = follower_on_append},

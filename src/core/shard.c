@@ -28,6 +28,7 @@
 #include "links/leaving.h"
 #include "links/notifications.h"
 #include "links/progress.h"
+#include "links/room_claims.h"
 #include "members/advance.h"
 #include "members/council.h"
 #include "members/data_loss.h"
@@ -267,6 +268,7 @@ static struct shard_calls calls_up(void) {
     return (struct shard_calls){.send_result = router_send_result,
                                 .log_writes_key = open_logs_write_key,
                                 .log_outruns_only_store = open_log_outruns_only_store,
+                                .log_bytes = logs_entry_bytes,
                                 .absorbed = absorbed,
                                 .partition_lost = partition_lost,
                                 .peer_lost = peer_lost,
@@ -378,6 +380,7 @@ struct shard *shard_new(const struct shard_options *options, struct moment momen
     records_init(shard);
     entry_node_init(shard);
     lanes_init(shard);
+    room_claims_init(shard);
     speed_init(shard);
     requests_init(shard);
     stored_data_init(shard);
@@ -410,12 +413,14 @@ struct shard *shard_new(const struct shard_options *options, struct moment momen
 
 void shard_stop(struct shard *shard) {
     timers_stop(&shard->timers);
+    room_claims_stop(shard);
     transactions_release(shard);
     long_tasks_release(shard);
     tracking_stop(shard);
 }
 
 void shard_free(struct shard *shard) {
+    room_claims_release(shard);
     tracking_release(shard);
     lanes_release(shard);
     router_release(shard);

@@ -43,6 +43,8 @@ bool shard_has_ready_work(const struct shard *shard);
 /* A turn has taken `took_ns`, of which the thread has worked for `work_ns`. Long turns slow the admission of commands.
  */
 void shard_report_turn(struct shard *shard, uint64_t work_ns, uint64_t took_ns, bool has_backlog);
+/* Call it after the output of a turn has gone to the sockets. */
+void shard_report_output_sent(struct shard *shard);
 /* Whether requests would wait behind this link's unread input, which is then a backlog for shard_report_turn(). */
 bool shard_link_has_requests(const struct link *link);
 

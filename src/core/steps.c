@@ -17,6 +17,8 @@
 #include "links/lane.h"
 #include "links/notifications.h"
 #include "links/progress.h"
+#include "links/room_claims.h"
+#include "links/room_queue.h"
 #include "members/cluster_version.h"
 #include "members/advance.h"
 #include "admin/auto_join.h"
@@ -67,9 +69,6 @@
 
 /* ---- time ---- */
 
-/* One long reply must not keep its memory for good. */
-enum { KEPT_ENCODED_BYTES = 4 * 1024 * 1024 };
-
 static uint64_t oldest_label(struct shard *shard) {
     return min_u64(min_u64(coordinator_oldest_label(shard), attempts_oldest_epoch(shard)),
                    min_u64(transactions_oldest_label(shard), redos_oldest_label(shard)));
@@ -104,6 +103,7 @@ void shard_beat(struct shard *shard, struct alarm *alarm) {
     progress_announce(shard);
     impairment_tick(shard);
     member_space_tick(shard);
+    room_claims_tick(shard);
     load_beat(shard);
     hints_beat(shard);
     trees_beat(shard);
@@ -146,8 +146,6 @@ void shard_beat(struct shard *shard, struct alarm *alarm) {
         listener->on_tick(listener->self);
     }
     clock_bound_tick(shard);
-    buffer_clear(&shard->encoded);
-    buffer_shrink(&shard->encoded, KEPT_ENCODED_BYTES);
     if (lanes_clock_is_off(shard)) {
         shard_trace_peer(shard, TRACE_CLOCK_OFF, shard->self, NULL);
     }
@@ -195,6 +193,14 @@ bool shard_link_has_requests(const struct link *link) {
 
 void shard_report_turn(struct shard *shard, uint64_t work_ns, uint64_t took_ns, bool has_backlog) {
     run_queue_count_turn(&shard->load.queue, work_ns, took_ns, has_backlog);
+}
+
+/* Ticks count the backlog too, which is soon enough while there are no large writes. */
+void shard_report_output_sent(struct shard *shard) {
+    const struct memory_budget *budget = shard->load.budget.shared;
+    if (budget != NULL && (memory_budget_used(budget, MEMORY_FOR_WRITES) > 0 || room_queue_has_backlog(shard))) {
+        room_queue_count_backlog(shard);
+    }
 }
 
 void shard_end_turn(struct shard *shard, struct moment moment) {

@@ -365,6 +365,19 @@ static bool call_counts_as_write(const struct call *call) {
            !(command_runs_script(call->command) && script_declares_no_writes(call));
 }
 
+/* NULL if the queue for EXEC may grow to that size. */
+static const char *queueing_problem(const struct call *call, size_t size) {
+    if (size > LIMIT_COMMAND_BYTES || call->session->batch->count == LIMIT_ARGUMENTS) {
+        return "ERR the transaction is too large: MULTI can queue at most 1048576 commands or 64 MiB; split it up";
+    }
+    if (size > reservations_request_bytes_max(call->front)) {
+        return "ERR the transaction is too large: MULTI can queue at most a twelfth of memory-limit; split it up";
+    }
+    const bool lacks_room =
+        size >= BACKLOG_LONG_BYTES && reservations_are_full(call->front, call->session->backlog.counted_bytes);
+    return lacks_room ? CLIENT_MEMORY_FULL_ERROR : NULL;
+}
+
 static void batch_queue(struct call *call) {
     struct batch *batch = call->session->batch;
     size_t size = 0;
@@ -376,14 +389,11 @@ static void batch_queue(struct call *call) {
         size += call->arguments[i].size + VARINT_BYTES_MOST;
     }
     size += buffer_size(&batch->commands);
-    bool is_too_big = size > LIMIT_COMMAND_BYTES || batch->count == LIMIT_ARGUMENTS;
-    if (is_too_big ||
-        (size >= BACKLOG_LONG_BYTES && reservations_are_full(call->front, call->session->backlog.counted_bytes))) {
+    const char *problem = queueing_problem(call, size);
+    if (problem != NULL) {
         batch->is_aborted = true;
         buffer_release(&batch->commands);
-        call_error(call, is_too_big ? VIEW("ERR the transaction is too large: MULTI can queue at most 1048576 commands "
-                                           "or 64 MiB; split it up")
-                                    : VIEW(CLIENT_MEMORY_FULL_ERROR));
+        call_error(call, view_of_string(problem));
         return;
     }
     write_varint(&batch->commands, call->count);

@@ -95,7 +95,7 @@ struct pending {
     size_t rest_position;
     struct blob gathered; /* a struct part for each part */
     size_t gathered_bytes;
-    size_t reserved_bytes; /* for a large write (reservations.h) */
+    struct write_room room;
     size_t largest_result_bytes;
     size_t arena_start;  /* on copies: the arena's size at the first answer */
     bool is_cut_short;   /* it has failed, so its scatter begins no more reads */

@@ -287,6 +287,7 @@ struct session *front_open(struct front *front, void *handle, const struct clien
     session->handle = handle;
     session->id = clients_next_id(front);
     session->protocol = 2;
+    session->parser.memory_bytes_max = (uint32_t)reservations_request_bytes_max(front);
     session->opened = now;
     session->last_input = now;
     session->backlog.reply_bytes = BACKLOG_FIRST_REPLY_BYTES;

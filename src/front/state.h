@@ -114,6 +114,7 @@ struct flight {
     struct blob tracked_key;
     bool reserves_for_write;
     size_t reserved_bytes;       /* for its result (postponed.h) */
+    uint64_t claim;              /* for a write that has turned out to be large */
     struct instant postponed_at; /* first; 0: never */
 };
 

@@ -6,7 +6,6 @@
 enum {
     STEADY_DIVISOR = 32, /* within this part of the limit below the target, the cache neither grows nor shrinks */
     MACHINE_RESERVE_DIVISOR = 8,
-    LARGE_FREE_DIVISOR = 8,
     SHRINK_BYTES_MAX = 16 * 1024 * 1024,
     CACHE_BYTES_MIN = 1024 * 1024,
 };
@@ -29,6 +28,11 @@ int64_t cache_budget_room(struct memory_state memory) {
         room = room > steady ? room - steady : 0;
     }
     return memory.machine_total != 0 && spare < room ? spare : room;
+}
+
+size_t cache_budget_promised_bytes(const struct memory_budget *budget) {
+    const size_t granted = memory_budget_used(budget, MEMORY_FOR_WRITES);
+    return granted > budget->write_bytes ? granted - budget->write_bytes : 0;
 }
 
 /* Returns whether the cache has freed anything. */
@@ -55,17 +59,15 @@ void cache_budget_make_room(struct store *store, uint64_t memory_limit, size_t b
     }
 }
 
-/* The allocator keeps freed pages for seconds, and the next large command may need pieces of other sizes. */
-void cache_budget_end_turn(struct allocation_watch *watch, struct store *store, uint64_t memory_limit) {
+void cache_budget_end_turn(struct allocation_watch *watch, struct store *store, uint64_t memory_limit,
+                           size_t promised_bytes) {
     if (watch->allocated == NULL) {
-        memory_thread_counters(&watch->allocated, &watch->freed);
+        watch->allocated = memory_thread_allocated_bytes();
     }
-    if (*watch->freed - watch->freed_seen > memory_limit / LARGE_FREE_DIVISOR) {
-        memory_give_back();
-    }
-    if (*watch->allocated - watch->allocated_seen > memory_limit / STEADY_DIVISOR) {
-        cache_budget_make_room(store, memory_limit, 0);
+    if (*watch->allocated - watch->allocated_seen > memory_limit / STEADY_DIVISOR ||
+        promised_bytes > watch->promised_seen) {
+        cache_budget_make_room(store, memory_limit, promised_bytes);
         watch->allocated_seen = *watch->allocated;
     }
-    watch->freed_seen = *watch->freed;
+    watch->promised_seen = promised_bytes;
 }

@@ -1,9 +1,10 @@
 /* Sizes the record cache. The cache takes the memory that the rest of the node leaves, until the node's resident memory
- * is three quarters of `memory-limit`. The last quarter is for replies and transactions (shared/budget.h). The cache
+ * is three quarters of `memory-limit`. The last quarter is for replies and writes (shared/budget.h). The cache
  * also shrinks when the machine runs short, because several nodes on one machine may each have the default limit. */
 #ifndef GRAMME_SERVER_CACHE_BUDGET_H
 #define GRAMME_SERVER_CACHE_BUDGET_H
 
+#include "base/memory_budget.h"
 #include "server/config.h"
 
 struct store;
@@ -19,6 +20,8 @@ struct memory_state {
 size_t cache_budget_max(const struct config *config);
 /* The bytes by which the node's caches may grow, or must shrink if the result is negative. */
 int64_t cache_budget_room(struct memory_state memory);
+/* What a write that runs alone has been granted beyond the last quarter. It must count as resident in advance. */
+size_t cache_budget_promised_bytes(const struct memory_budget *budget);
 /* Gives a shard its part of cache_budget_room(). The cache shrinks only by a few megabytes a call, so that no client
  * waits long.
  */
@@ -29,13 +32,14 @@ void cache_budget_make_room(struct store *store, uint64_t memory_limit, size_t b
 /* What a shard's thread has allocated. All zeros is a valid start. */
 struct allocation_watch {
     const uint64_t *allocated;
-    const uint64_t *freed;
     uint64_t allocated_seen;
-    uint64_t freed_seen;
+    size_t promised_seen;
 };
 
 /* Called after every turn. A command can take all free memory between two adjustments, so this makes room whenever the
- * thread has allocated another few percent of the limit. It costs almost nothing otherwise. */
-void cache_budget_end_turn(struct allocation_watch *watch, struct store *store, uint64_t memory_limit);
+ * thread has allocated another few percent of the limit, or more has been promised. It costs almost nothing otherwise.
+ */
+void cache_budget_end_turn(struct allocation_watch *watch, struct store *store, uint64_t memory_limit,
+                           size_t promised_bytes);
 
 #endif

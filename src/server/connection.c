@@ -48,7 +48,10 @@ static void connection_configure(struct connection *connection) {
 static void give_read_buffer(uv_handle_t *handle, size_t suggested, uv_buf_t *ret_buffer) {
     (void)suggested;
     const struct connection *connection = handle->data;
-    *ret_buffer = uv_buf_init((char *)connection->loop->read_buffer, READ_BUFFER_BYTES);
+    const struct memory_budget *budget = &connection->loop->node->memory_budget;
+    const bool reads_little = connection->session != NULL && memory_budget_has_many_senders(budget);
+    *ret_buffer =
+        uv_buf_init((char *)connection->loop->read_buffer, reads_little ? MEMORY_TINY_BYTES : READ_BUFFER_BYTES);
 }
 
 static void session_end(struct connection *connection) {

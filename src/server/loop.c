@@ -31,6 +31,7 @@ enum {
     HOUSEKEEPINGS_PER_TIDY = 10,
     CONNECTIONS_PER_SLAB = 64,
     MEMORY_ROOM_DIVISOR = 20,
+    KEPT_BLOCK_DIVISOR = 32, /* a few freed blocks of that part of the limit would fill the node */
 };
 
 /* ---- time ---- */
@@ -447,6 +448,14 @@ static void loop_flush_early(struct loop *loop) {
     }
 }
 
+static void loop_account_memory(struct loop *loop) {
+    struct memory_budget *budget = &loop->node->memory_budget;
+    (void)memory_budget_report(budget, MEMORY_FOR_BACKLOG, &loop->unwritten, store_unwritten_bytes(loop->store));
+    shard_report_output_sent(loop->shard);
+    cache_budget_end_turn(&loop->allocations, loop->store, loop->node->config->memory_limit_bytes,
+                          cache_budget_promised_bytes(budget));
+}
+
 static void loop_turn(struct loop *loop) {
     if (!list_empty(&loop->greetings)) {
         encryption_greet_some(loop);
@@ -463,12 +472,12 @@ static void loop_turn(struct loop *loop) {
             store_allow_delay(loop->store);
         }
         store_end_turn(loop->store);
-        cache_budget_end_turn(&loop->allocations, loop->store, loop->node->config->memory_limit_bytes);
         /* What was written at once is answered in this turn. */
         loop->has_work |= loop_drain_store(loop);
         loop_send_mail(loop);
         dials_start(loop);
         loop_flush(loop);
+        loop_account_memory(loop);
         loop->has_work |= !list_empty(&loop->dirty) || loop->mail_wanted != 0 || shard_awaits_end_of_turn(loop->shard);
     }
     if (loop->has_work || shard_has_ready_work(loop->shard)) {
@@ -614,10 +623,21 @@ static void on_wake(uv_async_t *async) {
     loop_advance(loop);
 }
 
+/* A write that runs alone may pass the limit for a moment. To refuse writes and give up the leadership of partitions
+ * would then only cost more memory. With the data in memory, the excess may be there to stay. */
+static uint64_t tolerated_bytes(const struct node *node) {
+    const bool is_passing =
+        node->config->storage != CONFIG_STORAGE_MEMORY && cache_budget_promised_bytes(&node->memory_budget) > 0;
+    return is_passing ? node->config->memory_limit_bytes / 4 : 0;
+}
+
 /* What the allocator kept is given back first; values are taken again when there is some room. */
 static void look_at_memory(struct loop *loop) {
     struct node *node = loop->node;
     uint64_t limit = node->config->memory_limit_bytes;
+    if (loop->housekeepings % HOUSEKEEPINGS_PER_TIDY == 0) {
+        memory_give_back_blocks_of(limit != 0 ? limit / KEPT_BLOCK_DIVISOR : SIZE_MAX);
+    }
     if (limit == 0) {
         return;
     }
@@ -629,13 +649,13 @@ static void look_at_memory(struct loop *loop) {
         resident = memory_resident_bytes();
     }
     loop->memory.limit = limit;
-    loop->memory.resident = resident;
+    loop->memory.resident = resident + cache_budget_promised_bytes(&node->memory_budget);
     if (loop->housekeepings % HOUSEKEEPINGS_PER_TIDY == 0) {
         memory_available(&loop->memory.machine_total, &loop->memory.machine_available);
         (void)memory_allocated_bytes(resident); /* for memory_peak_bytes() */
     }
     atomic_store_explicit(&node->cache_room, cache_budget_room(loop->memory), memory_order_relaxed);
-    bool is_short = resident > most;
+    bool is_short = resident > most + tolerated_bytes(node);
     if (is_short != was_short) {
         atomic_store_explicit(&node->memory_is_short, is_short, memory_order_relaxed);
         log_repeated(is_short ? CONFIG_LOG_ERROR : CONFIG_LOG_INFO, is_short ? "memory-short" : "memory-enough",
@@ -710,7 +730,11 @@ static void on_housekeeping(uv_timer_t *timer) {
 
 static void driver_make_room(void *self, size_t bytes) {
     struct loop *loop = self;
-    cache_budget_make_room(loop->store, loop->node->config->memory_limit_bytes, bytes);
+    const size_t promised_bytes = cache_budget_promised_bytes(&loop->node->memory_budget);
+    cache_budget_make_room(loop->store, loop->node->config->memory_limit_bytes, bytes + promised_bytes);
+    for (uint32_t i = 0; promised_bytes > loop->allocations.promised_seen && i < loop->node->shard_count; i++) {
+        loop_wake(&loop->node->loops[i]); /* the other shards' caches give way at the end of their turns */
+    }
 }
 
 /* ---- life ---- */

@@ -93,7 +93,8 @@ struct loop {
     bool is_quiet;
     uint32_t housekeepings;
     struct allocation_watch allocations;
-    struct memory_state memory; /* only the first loop measures it */
+    struct memory_account unwritten; /* of the store */
+    struct memory_state memory;      /* only the first loop measures it */
 
     pthread_mutex_t arrivals_mutex;
     struct list arrivals;

@@ -2,18 +2,20 @@
 
 #include "server/control_group.h"
 
+#include <jemalloc/jemalloc.h>
 #include <stdatomic.h>
 #include <stddef.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
-/* jemalloc's, where it is linked: sanitizers bring allocators of their own. */
-extern int mallctl(const char *name, void *old, size_t *old_size, void *new, size_t new_size) __attribute__((weak));
+/* Sanitizers bring allocators of their own, so jemalloc is not always linked. */
+#pragma weak mallctl
 
-/* Read by jemalloc as it starts. By itself it gives memory of 8 MiB and more back to the system at once, and has it
- * mapped and zeroed again for the next large value: of what a SET of 12 MB costs that was two thirds. */
-extern const char *malloc_conf;
-const char *malloc_conf = "oversize_threshold:0";
+/* Read by jemalloc as it starts. Blocks of that size and more come from one arena, which all threads share. */
+const char *malloc_conf = "oversize_threshold:4194304";
+enum { LARGE_BLOCK_BYTES = 4194304 };
 
 /* A number that a file of the kernel begins with; 0: there is none. */
 static uint64_t number_of_file(const char *path, const char *format) {
@@ -62,21 +64,68 @@ uint64_t memory_peak_bytes(void) {
     return atomic_load(&peak_bytes);
 }
 
-static const uint64_t *thread_counter(const char *name) {
+const uint64_t *memory_thread_allocated_bytes(void) {
     static const uint64_t zero;
     uint64_t *counter;
     size_t size = sizeof(counter);
-    return mallctl != NULL && mallctl(name, &counter, &size, NULL, 0) == 0 ? counter : &zero;
-}
-
-void memory_thread_counters(const uint64_t **ret_allocated, const uint64_t **ret_freed) {
-    *ret_allocated = thread_counter("thread.allocatedp");
-    *ret_freed = thread_counter("thread.deallocatedp");
+    return mallctl != NULL && mallctl("thread.allocatedp", &counter, &size, NULL, 0) == 0 ? counter : &zero;
 }
 
 void memory_give_back(void) {
     if (mallctl != NULL) {
         (void)mallctl("arena.4096.purge", NULL, NULL, NULL, 0); /* 4096: all arenas */
+    }
+}
+
+static bool control_arena(unsigned arena, const char *option, void *old, void *new, size_t size) {
+    char name[64];
+    size_t old_size = size;
+    (void)snprintf(name, sizeof(name), "arena.%u.%s", arena, option);
+    return mallctl(name, old, old != NULL ? &old_size : NULL, new, new != NULL ? size : 0) == 0;
+}
+
+static extent_hooks_t large_block_hooks;
+static extent_alloc_t *map_extent;
+
+static void *map_huge_pages(extent_hooks_t *hooks, void *address, size_t size, size_t alignment, bool *zero,
+                            bool *commit, unsigned arena) {
+    void *extent = map_extent(hooks, address, size, alignment, zero, commit, arena);
+    if (extent != NULL && size >= LARGE_BLOCK_BYTES) {
+        (void)madvise(extent, size, MADV_HUGEPAGE); /* it fails if the kernel has no huge pages */
+    }
+    return extent;
+}
+
+/* Page faults are most of what a large value costs. By default that arena gives every freed block back at once. It
+ * exists from its first block on, and its number follows those of the threads' arenas. */
+void memory_prepare_large_blocks(void) {
+    unsigned arena = 0;
+    size_t size = sizeof(arena);
+    extent_hooks_t *hooks = NULL;
+    ssize_t decay_ms = 10000;
+    if (mallctl == NULL || mallctl("opt.narenas", &arena, &size, NULL, 0) != 0) {
+        return;
+    }
+    void *volatile first = malloc(LARGE_BLOCK_BYTES);
+    free(first);
+    (void)control_arena(arena, "dirty_decay_ms", NULL, &decay_ms, sizeof(decay_ms));
+    if (map_extent == NULL && control_arena(arena, "extent_hooks", (void *)&hooks, NULL, sizeof(extent_hooks_t *))) {
+        large_block_hooks = *hooks;
+        map_extent = hooks->alloc;
+        large_block_hooks.alloc = map_huge_pages;
+        hooks = &large_block_hooks;
+        (void)control_arena(arena, "extent_hooks", NULL, (void *)&hooks, sizeof(extent_hooks_t *));
+    }
+}
+
+void memory_give_back_blocks_of(size_t bytes) {
+    unsigned count = 0;
+    size_t size = sizeof(count);
+    if (mallctl == NULL || mallctl("arenas.narenas", &count, &size, NULL, 0) != 0) {
+        return;
+    }
+    for (unsigned arena = 0; arena < count; arena++) {
+        (void)control_arena(arena, "oversize_threshold", NULL, &bytes, sizeof(bytes));
     }
 }
 

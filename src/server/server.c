@@ -18,6 +18,7 @@
 #include "server/joining.h"
 #include "server/loading.h"
 #include "server/loop.h"
+#include "server/memory.h"
 #include "server/monitor/monitor.h"
 #include "server/monitor/watch.h"
 #include "server/node_leaf.h"
@@ -795,6 +796,7 @@ int server_run(struct config *config) {
     list_init(&stage.early);
     log_open(config->log_level);
     take_signals(&stage);
+    memory_prepare_large_blocks();
     node->config = config;
     node->shard_count = config->shards;
     node->started = (struct instant){uv_hrtime()};

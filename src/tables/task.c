@@ -117,20 +117,15 @@ static void submit_to_core(struct submission *submission) {
                                                         (uintptr_t)submission);
 }
 
-static bool reserve_at_once(struct submission *submission) {
-    if (!list_empty(&submission->task->scheduler->blocked_tasks)) {
-        return false;
-    }
-    const bool has_reserved = submission_reserve(submission);
-    task_memory_stop_waiting(submission->task);
-    return has_reserved;
+static bool reserve_at_once(struct submission *submission, bool may_wait) {
+    return list_empty(&submission->task->scheduler->blocked_tasks) && submission_reserve(submission, may_wait);
 }
 
 static void submit(struct submission *submission) {
     submission->window_ns = flow_start(&submission->task->flow, 0); /* its request has the whole expected cost */
     submission->needs = submission_first_needs(submission);
     /* A shipped write would keep its reservation for as long as the link takes, and clients would wait for it. */
-    if (submission->task->ships || submission->needs.write_bytes == 0 || reserve_at_once(submission)) {
+    if (submission->task->ships || submission->needs.write_bytes == 0 || reserve_at_once(submission, true)) {
         submit_to_core(submission);
     } else {
         block(submission);
@@ -146,12 +141,11 @@ static void unblock(struct task *task) {
     for (struct list_node *node; (node = list_first(&blocked)) != NULL;) {
         struct submission *submission = CONTAINER_OF(node, struct submission, link);
         const bool gives_up = task_moment(task).now.ns >= task->blocked_until.ns || task_memory_has_read_enough(task);
-        if (!gives_up && !submission_reserve(submission)) {
+        if (!gives_up && !submission_reserve(submission, true)) {
             break;
         }
         list_remove(node);
         if (gives_up) {
-            task_memory_stop_waiting(task);
             take_result(submission, &busy);
         } else {
             submit_to_core(submission);
@@ -306,12 +300,15 @@ static bool reserve_write(void *self, uint64_t token, size_t bytes) {
     struct submission *submission = submission_of(token);
     (void)self;
     submission->needs = submission_needs_for(submission, bytes);
-    return reserve_at_once(submission);
+    return reserve_at_once(submission, false);
 }
 
+/* A read can be postponed again, unless its result is so large that it always would be. */
 static bool lacks_reservation(void *self, uint64_t token) {
-    (void)self;
-    return !submission_of(token)->has_reservation;
+    const struct scheduler *scheduler = self;
+    const struct submission *submission = submission_of(token);
+    return !submission->has_reservation ||
+           (submission->needs.write_bytes == 0 && submission->needs.result_bytes <= scheduler->budget->transit_bytes);
 }
 
 static bool postpone(void *self, uint64_t token, const struct operation *operation, size_t bytes) {
@@ -329,7 +326,6 @@ static void poll_memory(void *self) {
     const struct list *blocked = &scheduler->blocked_tasks;
     scheduler->is_running = true;
     scheduler->is_polling = true;
-    scheduler->has_had_turn = false;
     for (struct list_node *node = list_first(blocked), *next = NULL; node != NULL; node = next) {
         next = list_next(blocked, node);
         unblock(CONTAINER_OF(node, struct task, blocked_link));
@@ -479,6 +475,7 @@ void task_submit(struct task *task, struct submission *submissions, size_t count
         }
         submissions[i].task = task;
         submissions[i].link = (struct list_node){0};
+        submissions[i].claim = 0;
         submissions[i].has_reservation = false;
         submissions[i].result = in_doubt;
         unfinished[i] = &submissions[i];

@@ -50,7 +50,6 @@ struct scheduler {
     size_t expected_bytes;               /* of the reads that have a reservation */
     struct copy_pace copy_pace;          /* of all tasks together */
     bool is_polling;
-    bool has_had_turn; /* a write has got its memory since the last poll began */
     bool is_running;
     bool is_stopping; /* every operation fails at once, so that the tasks end */
 };
@@ -67,6 +66,7 @@ struct submission {
     struct task *task;
     struct list_node link; /* while it is blocked */
     struct memory_needs needs;
+    uint64_t claim; /* for `needs.write_bytes` (core/api.h) */
     bool has_reservation;
     uint32_t window_ns;
 };

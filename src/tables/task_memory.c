@@ -6,8 +6,8 @@ enum {
     SMALL_INPUT_BYTES = SMALL_ARENA_BYTES / 16,
     /* The items, and the operations that carry them. */
     INPUT_COPIES = 2,
-    /* The program's changes, the tree nodes, the log entry, the batch for the disk, and the messages to replicas. */
-    WRITE_COPIES = 10,
+    /* The program's changes and the tree nodes, besides the copies of any write. */
+    PROGRAM_COPIES = 2,
 };
 
 /* ---- counting ---- */
@@ -51,13 +51,7 @@ void task_memory_release(struct task *task) {
     }
     hold(task, MEMORY_FOR_CLIENTS, 0);
     hold(task, MEMORY_FOR_TASKS, 0);
-    hold(task, MEMORY_FOR_WRITES, 0);
     memory_permit_give(task->scheduler->budget, PERMIT_TASK, task);
-    task_memory_stop_waiting(task);
-}
-
-void task_memory_stop_waiting(struct task *task) {
-    memory_permit_give(task->scheduler->budget, PERMIT_WRITE, task);
 }
 
 /* Redis commands that wait for memory give up once no holder makes progress. */
@@ -122,29 +116,24 @@ struct memory_needs submission_first_needs(const struct submission *submission) 
     const size_t bytes = submission->operation.value.size * (1 + task->derived_rows);
     const bool is_large =
         bytes > MEMORY_LARGE_BYTES && task->scheduler->budget != NULL && !operation_is_read(&submission->operation);
-    return (struct memory_needs){.write_bytes = is_large ? WRITE_COPIES * bytes : 0};
+    return (struct memory_needs){.write_bytes = is_large ? bytes : 0};
 }
 
 struct memory_needs submission_needs_for(const struct submission *submission, size_t bytes) {
     return (struct memory_needs){.result_bytes = bytes,
-                                 .write_bytes = operation_is_read(&submission->operation) ? 0 : WRITE_COPIES * bytes};
+                                 .write_bytes = operation_is_read(&submission->operation) ? 0 : bytes};
 }
 
-/* A write that waits keeps the permit, so that smaller ones cannot starve it. A shard that has just had a turn leaves
- * the permit to the others until its next poll. */
-static bool may_write(struct task *task, size_t bytes) {
-    struct scheduler *scheduler = task->scheduler;
-    struct memory_budget *budget = scheduler->budget;
-    if (!memory_permit_take(budget, PERMIT_WRITE, task)) {
-        return false;
+static bool may_write(struct submission *submission, bool may_wait) {
+    struct shard *core = submission->task->scheduler->core;
+    const size_t bytes = submission->needs.write_bytes;
+    if (submission->claim == 0) {
+        submission->claim = core_claim_room(core, &(struct room_request){.value_bytes = bytes,
+                                                                         .other_bytes = PROGRAM_COPIES * bytes,
+                                                                         .operation = &submission->operation,
+                                                                         .cannot_wait = !may_wait});
     }
-    const size_t used = memory_budget_used(budget, MEMORY_FOR_WRITES);
-    const bool fits = used == 0 || used + bytes <= budget->write_bytes;
-    scheduler->has_had_turn = scheduler->has_had_turn || fits;
-    if (scheduler->has_had_turn) {
-        task_memory_stop_waiting(task);
-    }
-    return fits;
+    return core_has_room(core, submission->claim);
 }
 
 /* Replicas drop the results that exceed `transit_bytes`, so asking for more at once would only waste reads. */
@@ -152,21 +141,20 @@ static bool may_read(const struct scheduler *scheduler) {
     return scheduler->expected_bytes < scheduler->budget->transit_bytes;
 }
 
-bool submission_reserve(struct submission *submission) {
+bool submission_reserve(struct submission *submission, bool may_wait) {
     ENSURE(!submission->has_reservation);
     struct task *task = submission->task;
     const struct memory_needs needs = submission->needs;
     if (needs.result_bytes > 0 && !task_memory_may_grow(task, needs.result_bytes)) {
-        task_memory_stop_waiting(task);
+        submission_unreserve(submission);
         return false;
     }
-    if (needs.write_bytes > 0 ? !may_write(task, needs.write_bytes) : !may_read(task->scheduler)) {
+    if (needs.write_bytes > 0 ? !may_write(submission, may_wait) : !may_read(task->scheduler)) {
         return false;
     }
     submission->has_reservation = true;
     task->expected_bytes += needs.result_bytes;
     task->scheduler->expected_bytes += needs.write_bytes == 0 ? needs.result_bytes : 0;
-    hold(task, MEMORY_FOR_WRITES, task->held_bytes[MEMORY_FOR_WRITES] + needs.write_bytes);
     task_memory_count(task);
     note_progress(task);
     return true;
@@ -175,11 +163,11 @@ bool submission_reserve(struct submission *submission) {
 void submission_unreserve(struct submission *submission) {
     struct task *task = submission->task;
     const struct memory_needs needs = submission->needs;
+    core_release_room(task->scheduler->core, &submission->claim);
     if (submission->has_reservation) {
         submission->has_reservation = false;
         task->expected_bytes -= needs.result_bytes;
         task->scheduler->expected_bytes -= needs.write_bytes == 0 ? needs.result_bytes : 0;
-        hold(task, MEMORY_FOR_WRITES, task->held_bytes[MEMORY_FOR_WRITES] - needs.write_bytes);
         note_progress(task);
     }
 }

@@ -10,10 +10,8 @@
 
 /* Reports what the task holds now. */
 void task_memory_count(struct task *task);
-/* Returns all that the task has, including the reservations of operations that a stopped core has not completed. */
+/* Returns all that the task has. */
 void task_memory_release(struct task *task);
-/* The task no longer waits for its turn to write. */
-void task_memory_stop_waiting(struct task *task);
 
 bool task_memory_may_queue(const struct task *task);
 bool task_memory_has_large_input(const struct task *task);
@@ -27,8 +25,9 @@ bool task_memory_has_read_enough(const struct task *task);
 struct memory_needs submission_first_needs(const struct submission *submission);
 /* What it needs once the core has found its result or its changes to have that size. */
 struct memory_needs submission_needs_for(const struct submission *submission, size_t bytes);
-/* Reserves all of the submission's needs, or nothing. */
-bool submission_reserve(struct submission *submission);
+/* Reserves all of the submission's needs, or returns false. A write that may wait then keeps its place in the queues
+ * for room, until it is reserved or unreserved. */
+bool submission_reserve(struct submission *submission, bool may_wait);
 void submission_unreserve(struct submission *submission);
 
 #endif

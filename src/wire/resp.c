@@ -224,6 +224,9 @@ static enum step read_bulk_header(struct resp_parser *parser, struct view bytes)
         refuse(parser, "an argument is longer than 16777216 bytes, the maximum size of a value");
     } else if (parser->refusal == NULL && (size_t)size + 2 + parser->position > LIMIT_COMMAND_BYTES) {
         refuse(parser, "the command is longer than 67108864 bytes");
+    } else if (parser->refusal == NULL && parser->memory_bytes_max != 0 &&
+               (size_t)size + 2 + parser->position > parser->memory_bytes_max) {
+        refuse(parser, RESP_NO_MEMORY_PROBLEM);
     }
     parser->bulk_bytes = (uint32_t)size + (parser->refusal == NULL ? 0 : 2);
     parser->bulk_begun = true;

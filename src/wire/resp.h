@@ -32,6 +32,9 @@ enum {
     RESP_PROBLEM_BYTES = 64,
 };
 
+#define RESP_NO_MEMORY_PROBLEM                                                                                         \
+    "the command is larger than a twelfth of memory-limit; nothing was done. Send less at a time, or raise the limit"
+
 /* Starts as zero. */
 struct resp_parser {
     struct buffer places;   /* of the arguments found so far; afterwards the views lent out */
@@ -40,7 +43,8 @@ struct resp_parser {
     uint32_t position; /* from the command's first byte to the first that was not parsed */
     uint32_t scanned;  /* bytes from position on that are known to hold no end of line */
     uint32_t bulk_bytes;
-    const char *refusal; /* the command is too large: what came of it is forgotten, what comes is skipped */
+    uint32_t memory_bytes_max; /* the caller's to set: the longest command that the node has memory for; 0: any */
+    const char *refusal;       /* the command is too large: what came of it is forgotten, what comes is skipped */
     bool bulk_begun;
     bool is_stranger;    /* the caller's to set: not authenticated, held to RESP_STRANGER_... */
     const char *foreign; /* resp_foreign_protocol() */

@@ -23,6 +23,7 @@
 #include "wire/key_delta.h"
 #include "wire/partition_message.h"
 #include "wire/cluster_version_message.h"
+#include "wire/room_message.h"
 #include "wire/space_message.h"
 #include "wire/impaired_message.h"
 #include "wire/speed_message.h"
@@ -486,6 +487,9 @@ static void check_request(uint8_t kind, struct view body) {
         break;
     case MESSAGE_CLUSTER_VERSION:
         (void)message_decode_cluster_version(body, &(uint16_t){0});
+        break;
+    case MESSAGE_ROOM:
+        (void)message_decode_room(body, &(struct message_room){0});
         break;
     case MESSAGE_SPACE:
         (void)message_decode_space(body);

@@ -68,11 +68,35 @@ static void a_large_write_outwaits_other_writes(void **state) {
     struct rig *rig = node_new(&shared);
     shared.used[MEMORY_FOR_WRITES] += MEMORY_LIMIT;
     client(rig, "SET k y*100000");
+    assert_string_equal(last_reply(rig, 0), "OK"); /* within the allowance */
+    rig_forget(rig);
+    shared.used[MEMORY_FOR_ALLOWANCE] += MEMORY_LIMIT;
+    client(rig, "SET k y*100000");
     pass_ms(rig, 3000);
     assert_null(last_reply(rig, 0));
     shared.used[MEMORY_FOR_WRITES] -= MEMORY_LIMIT;
     pass_ms(rig, 5);
     assert_string_equal(last_reply(rig, 0), "OK");
+    shared.used[MEMORY_FOR_ALLOWANCE] -= MEMORY_LIMIT;
+    node_free(rig, &shared);
+}
+
+static void a_large_write_waits_for_a_backlog_only_while_that_shrinks(void **state) {
+    (void)state;
+    struct memory_budget shared;
+    struct rig *rig = node_new(&shared);
+    shared.used[MEMORY_FOR_BACKLOG] += MEMORY_LIMIT;
+    client(rig, "SET k y*100000");
+    for (int step = 0; step < 4; step++) {
+        pass_ms(rig, 500);
+        shared.used[MEMORY_FOR_BACKLOG] -= MEMORY_LIMIT / 8;
+    }
+    assert_null(last_reply(rig, 0));
+    pass_ms(rig, 1100);
+    assert_string_equal(last_reply(rig, 0), "OK");
+    client_of(rig, 1, "SET k z*100000");
+    assert_string_equal(last_reply(rig, 1), "OK");
+    shared.used[MEMORY_FOR_BACKLOG] -= MEMORY_LIMIT / 2;
     node_free(rig, &shared);
 }
 
@@ -163,6 +187,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_read_waits_for_memory_and_keeps_its_place),
         cmocka_unit_test(a_large_write_outwaits_other_writes),
+        cmocka_unit_test(a_large_write_waits_for_a_backlog_only_while_that_shrinks),
         cmocka_unit_test(commands_fail_when_no_memory_is_being_freed),
         cmocka_unit_test(a_client_that_stops_sending_loses_its_permit),
         cmocka_unit_test(a_backed_up_replica_gets_only_the_writes_that_need_it),

@@ -290,13 +290,22 @@ static void answer_ballot(struct shard *shard, const struct source *source, cons
         shard_trace_peer(shard, TRACE_VOTED, source->lane->peer->member, NULL);
         buffer_clear(&shard->encoded);
         vote_encode(&shard->encoded, &vote);
+        buffer_release_if_large(&shard->acceptors->image);
         replica_answer_durably(shard, source, buffer_view(&shard->encoded));
+        buffer_release_if_large(&shard->encoded);
         return;
     }
     struct buffer *output = source_output(shard, source, vote.log.size);
     if (output != NULL) {
         vote_encode(output, &vote);
     }
+}
+
+/* An election copies the log several times at every replica, and nothing has claimed room for that. A replica that
+ * wants to take over asks again with its next request. */
+static bool has_costly_log(const struct shard *shard, const struct leader *leader) {
+    const struct memory_budget *budget = shard->load.budget.shared;
+    return budget != NULL && leader->acceptor->log.entry_bytes > budget->transit_bytes;
 }
 
 void election_on_ballot(struct shard *shard, const struct source *source, struct view body) {
@@ -306,7 +315,8 @@ void election_on_ballot(struct shard *shard, const struct source *source, struct
         ballot.partition.value >= ring_partition_count(shard->ring)) {
         return;
     }
-    if (ballot.kind == BALLOT_RESIGN && leader_serves(shard, ballot.partition)) {
+    if (ballot.kind == BALLOT_RESIGN && leader_serves(shard, ballot.partition) &&
+        !has_costly_log(shard, leader_find(shard, ballot.partition))) {
         struct leader *leader = leader_find(shard, ballot.partition);
         leader->has_successor = true;
         leader->successor = lane->peer->member;

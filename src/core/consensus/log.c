@@ -35,12 +35,14 @@ static struct log_entry *add_entry(struct partition_log *log, struct list *list,
     entry->change.writes = moved(change->writes, bytes, copy);
     list_push_back(list, &entry->link);
     log->entry_bytes += bytes.size;
+    log->receipts.memory->entry_bytes += bytes.size;
     return entry;
 }
 
 static void free_entry(struct log_memory *memory, struct log_entry *entry) {
     ENSURE(!list_node_linked(&entry->link) && entry->merge.running == 0);
     struct blob own = entry->memory;
+    memory->entry_bytes -= entry->bytes.size;
     blob_give(memory->blobs, &own);
 }
 

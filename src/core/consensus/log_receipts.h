@@ -21,6 +21,7 @@ struct log_memory {
     struct blobs *blobs;
     struct map origins; /* by partition and origin */
     size_t receipt_bytes;
+    size_t entry_bytes;
 };
 
 struct log_receipts {

@@ -61,6 +61,7 @@ static enum storage_status write_vote(struct shard *shard, struct acceptor *acce
     struct vote_key key;
     buffer_clear(&store->record);
     vote_record_write(&store->record, generation, &acceptor->promise, acceptor_image(shard, acceptor));
+    buffer_release_if_large(&shard->acceptors->image);
     const enum storage_status status =
         storage->write(storage->self, STORAGE_HINTS, storage_votes_of(acceptor->partition),
                        vote_record_key(acceptor->partition, &key), buffer_view(&store->record), durability, token);
@@ -70,6 +71,7 @@ static enum storage_status write_vote(struct shard *shard, struct acceptor *acce
         acceptor->stored.oldest_epoch = partition_log_oldest_epoch(&acceptor->log);
         mark_stored(store, acceptor);
     }
+    buffer_release_if_large(&store->record);
     return status;
 }
 
@@ -116,8 +118,13 @@ void log_store_add_whole(struct shard *shard, struct acceptor *acceptor) {
     log_store_ask_for_sync(shard);
 }
 
+/* A checkpoint that large entries have put off is cheapest now. After the next write it would store that one twice. */
 void log_store_note_retired(struct shard *shard, struct acceptor *acceptor) {
     mark_outdated(shard->log_store, acceptor);
+    if (shard->log_store->bytes > shard->load.budget.log_record_bytes &&
+        shard->acceptors->memory.entry_bytes <= CHEAP_CHECKPOINT_BYTES) {
+        ask_for_flush(shard, false);
+    }
 }
 
 bool log_store_needs_flush(const struct shard *shard) {
@@ -215,13 +222,15 @@ enum storage_status log_store_flush(struct shard *shard, uint64_t token, size_t 
     *ret_bytes = buffer_size(&store->sections);
     count_against_disk(shard, *ret_bytes);
     for (struct list_node *node; status != STORAGE_ERROR && (node = list_first(&store->unstored)) != NULL;) {
-        status = write_vote(shard, CONTAINER_OF(node, struct acceptor, stored.unstored), DURABILITY_NONE, 0);
-        *ret_bytes += buffer_size(&store->record);
+        struct acceptor *acceptor = CONTAINER_OF(node, struct acceptor, stored.unstored);
+        status = write_vote(shard, acceptor, DURABILITY_NONE, 0);
+        *ret_bytes += acceptor->log.entry_bytes + acceptor->log.receipts.bytes;
     }
     status = status != STORAGE_ERROR ? write_log_record(shard, token) : status;
     store->wants_flush = store->wants_sync = false;
     store->is_stalled = status == STORAGE_ERROR;
     buffer_clear(&store->sections);
+    buffer_release_if_large(&store->sections);
     if (store->is_stalled) {
         LIST_FOR_EACH (struct acceptor, acceptor, stored.outdated, &store->outdated) {
             mark_unstored(store, acceptor);

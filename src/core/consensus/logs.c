@@ -327,19 +327,21 @@ uint64_t logs_oldest_ring_version(const struct shard *shard) {
     return oldest;
 }
 
+size_t logs_entry_bytes(const struct shard *shard) {
+    return shard->acceptors->memory.entry_bytes;
+}
+
 void logs_figures(const struct shard *shard, const struct figure_list *list) {
     const struct leaders *leaders = shard->leaders;
     uint64_t entries = 0;
-    uint64_t entry_bytes = 0;
     LIST_FOR_EACH (const struct acceptor, acceptor, open, &shard->acceptors->open) {
-        entry_bytes += acceptor->log.entry_bytes;
         entries += leader_owns_log(leader_find(shard, acceptor->partition)) ? partition_log_count(&acceptor->log) : 0;
     }
     figure_level(list, VIEW("gramme_partitions_led"), leaders->serving);
     figure_level(list, VIEW("gramme_current_leaders"), leaders->current);
     figure_level(list, VIEW("gramme_receipt_bytes"), shard->acceptors->memory.receipt_bytes);
     figure_level(list, VIEW("gramme_intents"), entries);
-    figure_level(list, VIEW("gramme_log_bytes"), entry_bytes);
+    figure_level(list, VIEW("gramme_log_bytes"), logs_entry_bytes(shard));
     figure_count(list, VIEW("gramme_elections"), leaders->elections);
     figure_count(list, VIEW("gramme_failed_elections"), leaders->failed_elections);
     figure_count(list, VIEW("gramme_accept_rounds"), leaders->appends);

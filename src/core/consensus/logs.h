@@ -42,6 +42,7 @@ uint64_t logs_oldest_ring_version(const struct shard *shard);
 bool logs_have_earlier_writes(const struct shard *shard);
 /* How long a receipt is kept if its origin does not close it. */
 uint64_t logs_receipt_lifetime_ms(const struct shard *shard);
+size_t logs_entry_bytes(const struct shard *shard);
 void logs_figures(const struct shard *shard, const struct figure_list *list);
 
 #endif

@@ -4,15 +4,16 @@
 #include "links/lane.h"
 #include "shared/shard_state.h"
 
-enum { POLL_MS = 1 };
-
-static alarm_handler on_memory_poll;
-
 bool large_reads_may_postpone(const struct shard *shard, const struct operation *operation,
                               const struct origin *origin) {
-    return operation_is_read(operation) && !operation_is(operation, TRAIT_SLEEPS) &&
-           shard->load.budget.shared != NULL &&
-           (origin->kind == ORIGIN_CLIENT ? origin->client->memory != NULL : origin->may_postpone);
+    if (!operation_is_read(operation) || operation_is(operation, TRAIT_SLEEPS) || shard->load.budget.shared == NULL) {
+        return false;
+    }
+    if (origin->kind != ORIGIN_CLIENT) {
+        return origin->may_postpone;
+    }
+    const struct core_client *client = origin->client;
+    return client->memory != NULL && client->memory->lacks_reservation(client->self, origin->token);
 }
 
 struct result large_reads_postponement(struct shard *shard, size_t bytes) {
@@ -37,13 +38,18 @@ static bool is_large(const struct result *result) {
     return result->object.size >= MEMORY_LARGE_BYTES;
 }
 
+bool large_reads_fit_in_transit(const struct shard *shard, size_t queued_bytes, size_t bytes) {
+    const size_t share = shard->load.budget.shared->transit_bytes;
+    return bytes <= share && queued_bytes < share / shard->options.shard_count;
+}
+
 static bool is_congested(struct shard *shard, const struct source *source, size_t bytes) {
-    const struct memory_budget *budget = shard->load.budget.shared;
     if (source->lane == NULL) {
-        return atomic_load_explicit(&budget->mail_bytes, memory_order_relaxed) >= budget->transit_bytes;
+        const size_t of_all = atomic_load_explicit(&shard->load.budget.shared->mail_bytes, memory_order_relaxed);
+        return !large_reads_fit_in_transit(shard, of_all / shard->options.shard_count, bytes);
     }
     const struct buffer *output = source_output(shard, source, bytes);
-    return output != NULL && buffer_size(output) >= budget->transit_bytes / shard->options.shard_count;
+    return output != NULL && !large_reads_fit_in_transit(shard, buffer_size(output), bytes);
 }
 
 static bool intercept_for_client(struct shard *shard, const struct operation *operation, const struct origin *origin,
@@ -89,22 +95,5 @@ void large_reads_mail_sent(const struct shard *shard, const struct result *resul
 void large_reads_mail_received(const struct shard *shard, const struct result *result) {
     if (is_large(result) && shard->load.budget.shared != NULL) {
         atomic_fetch_sub_explicit(&shard->load.budget.shared->mail_bytes, result->object.size, memory_order_relaxed);
-    }
-}
-
-/* ---- polling ---- */
-
-void core_poll_memory(struct shard *shard) {
-    struct alarm *alarm = &shard->load.memory_poll;
-    if (!timer_is_scheduled(&alarm->timer)) {
-        alarm->ring = on_memory_poll;
-        timers_schedule(&shard->timers, &alarm->timer, instant_after_ms(shard_now(shard), POLL_MS));
-    }
-}
-
-static void on_memory_poll(struct shard *shard, struct alarm *alarm) {
-    (void)alarm;
-    LISTENERS_FOR_EACH (shard, on_memory_poll) {
-        listener->on_memory_poll(listener->self);
     }
 }

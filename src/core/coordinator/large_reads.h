@@ -15,6 +15,9 @@ size_t large_reads_postponed_bytes(const struct result *result);
 /* Returns true if the read or write (large_writes.h) has been postponed. The caller must then not answer the origin. */
 bool large_reads_intercept(struct shard *shard, const struct operation *operation, const struct origin *origin,
                            const struct result *result);
+/* Whether a result may join that many bytes of others in one of the shard's queues. One that exceeds the whole share
+ * for results in transit never may, and needs a claim (links/room_claims.h). */
+bool large_reads_fit_in_transit(const struct shard *shard, size_t queued_bytes, size_t bytes);
 /* A result has been sent to another shard of this node, or has arrived from one. */
 void large_reads_mail_sent(const struct shard *shard, const struct result *result);
 void large_reads_mail_received(const struct shard *shard, const struct result *result);

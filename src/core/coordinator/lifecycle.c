@@ -494,7 +494,7 @@ static void answer_known_attempt(struct shard *shard, struct request *request) {
 static bool has_room_to_confirm(const struct shard *shard, const struct request *request, const struct result *result) {
     return result->object.size < MEMORY_LARGE_BYTES ||
            !large_reads_may_postpone(shard, &request->operation, &request->origin) ||
-           shard->coordinator->confirming_bytes < shard->load.budget.shared->transit_bytes / shard->options.shard_count;
+           large_reads_fit_in_transit(shard, shard->coordinator->confirming_bytes, result->object.size);
 }
 
 /* ---- all answers ---- */

@@ -1,6 +1,7 @@
 #include "repair/filling.h"
 
 #include "links/lane.h"
+#include "links/sending_scans.h"
 #include "repair/exchange.h"
 #include "replica/label.h"
 #include "replica/sync/trees.h"
@@ -335,7 +336,7 @@ static void serve(struct shard *shard, struct alarm *alarm) {
                                      PAGES_PER_BATCH * shard->options.scan_records,
                                      FILLING_SCAN_BYTES};
     if (!filling_may_serve(shard, request->fill.partition, request->peer) ||
-        !scan_begin(shard, &range, on_scanned, (uintptr_t)request)) {
+        !sending_scan_begin(shard, &range, on_scanned, (uintptr_t)request)) {
         on_scanned(shard, &(struct scan_page){.id = (uintptr_t)request, .status = STORAGE_ERROR});
     }
 }

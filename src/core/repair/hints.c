@@ -1,6 +1,7 @@
 #include "repair/hints.h"
 
 #include "base/mutant.h"
+#include "links/sending_scans.h"
 #include "replica/label.h"
 #include "replica/replica_answers.h"
 #include "replica/collections/tree_nodes.h"
@@ -314,7 +315,7 @@ static void sweep_on(struct shard *shard) {
     struct partition partition = {(uint16_t)hints->sweeping};
     const struct scan_range range = {
         STORAGE_HINTS, partition, hints->next_hash, UINT64_MAX, shard->options.scan_records, HINT_SCAN_BYTES};
-    hints->is_scanning = scan_begin(shard, &range, on_scanned, 0);
+    hints->is_scanning = sending_scan_begin(shard, &range, on_scanned, 0);
 }
 
 /* Each epoch sends and rewrites all deferred hints, so the pause grows by a millisecond for each hint. */

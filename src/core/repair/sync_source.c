@@ -1,6 +1,7 @@
 #include "repair/sync_source.h"
 
 #include "links/lane.h"
+#include "links/sending_scans.h"
 #include "members/roster.h"
 #include "repair/recovery.h"
 #include "replica/cache/horizons.h"
@@ -261,7 +262,7 @@ static void scan_next(struct shard *shard) {
          sync = sync_of(list_next(&sources->all, &sync->node))) {
         if (is_ready_to_scan(sync) && sources->unanswered_bytes[sync->order.target.value] < UNANSWERED_BYTES_MAX) {
             const struct scan_range range = sync_walk_range(shard, &sync->walk, STORAGE_OBJECTS);
-            sources->scan_count += scan_begin(shard, &range, on_scanned, sync->by_id.hash) ? 1 : 0;
+            sources->scan_count += sending_scan_begin(shard, &range, on_scanned, sync->by_id.hash) ? 1 : 0;
             sync->state = SCANNING;
         }
     }

@@ -26,7 +26,7 @@ bool load_output_is_backed_up(const struct shard *shard, const struct buffer *ou
     enum { BACKLOG_BYTES_MIN = 8 * 1024 * 1024 };
     const struct memory_budget *budget = shard->load.budget.shared;
     return buffer_size(output) > BACKLOG_BYTES_MIN && budget != NULL &&
-           buffer_size(output) > budget->write_bytes / shard->options.shard_count;
+           buffer_size(output) > budget->tight_bytes / shard->options.shard_count;
 }
 
 static uint32_t working_requests(const struct shard *shard) {

@@ -58,7 +58,6 @@ struct load {
     struct disk_space disk;             /* of the node, as its driver last reported it */
     enum space_level peers_space_level; /* at least that of every peer (links/member_space.h) */
     struct memory_account lock_account, script_account;
-    struct alarm memory_poll;
     uint32_t requests;     /* operations under way, coordinated here or forwarded */
     uint64_t bytes;        /* of these */
     uint32_t locks;        /* of these, keys that are locked for transactions; they wait, and crowd nobody out */

@@ -57,6 +57,8 @@ struct shard_calls {
     /* Whether this replica's log has a write of the key (consensus/open_logs.h). */
     bool (*log_writes_key)(const struct shard *shard, struct view key);
     bool (*log_outruns_only_store)(const struct shard *shard, struct view key);
+    /* The memory of the entries in all of this shard's logs. */
+    size_t (*log_bytes)(const struct shard *shard);
     /* A link of a peer ended or fell silent: whoever waits for an answer by it waits no longer. */
     void (*peer_lost)(struct shard *shard, struct member_index member);
     /* The answer to a put that this shard made to itself: a hint that became its own data, or a shipment. */
@@ -193,6 +195,8 @@ struct shard {
     struct detection *detection;
     struct progress *progress;
     struct impairment *impairment;
+    struct room_queue *room_queue;
+    struct room_claims *room_claims;
     struct replica *replica;
     struct parking *parking;
     struct heads *heads;

@@ -77,7 +77,7 @@ bool ordering_admits(struct call *call) {
     }
     if (session->in_flight == 0) {
         call->has_to_wait = may_begin_run(order) && run_begin(call);
-        order->has_waited = false;
+        order->has_waited = order->has_waited && session->reservation.wait == MEMORY_WAIT_COMMAND;
         if (call->has_to_wait) {
             order->overlap = OVERLAP_NONE;
             return false;

@@ -188,8 +188,13 @@ bool run_begin(struct call *call) {
         session->order.uniform_until = session->received_bytes;
         return false;
     }
+    const bool is_worthwhile = is_worth_a_run(&candidates) && session->reservation.wait != MEMORY_WAIT_EXPIRED;
+    if (is_worthwhile && !reservations_admit_run(call, candidates.calls, candidates.count,
+                                                 (size_t)(candidates.end - session->order.position))) {
+        return true;
+    }
     session->order.single_until = candidates.end;
-    if (!is_worth_a_run(&candidates)) {
+    if (!is_worthwhile) {
         return false;
     }
     user_rate_pay(call->front, session, candidates.count - 1, candidates.end);

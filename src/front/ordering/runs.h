@@ -17,7 +17,7 @@
 enum { RUN_COMMANDS_MAX = 1024, RUN_BYTES_MAX = 256 * 1024 };
 
 /* Begins a run with the call and the commands behind it, and returns true; or finds that they are faster without one.
- * The session has nothing in flight. */
+ * It also returns true if the run must first wait for memory. The session has nothing in flight. */
 bool run_begin(struct call *call);
 
 static inline bool run_has_reply(const struct session *session) {

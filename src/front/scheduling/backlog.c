@@ -61,6 +61,9 @@ void backlog_settle(struct front *front, struct session *session) {
     reservations_settle(front, session);
     bool waits_for_reader = session->has_more && session->in_flight == 0 && !backlog_allows(front, session, input);
     size_t most = is_scarce(front) ? SCARCE_BYTES : waits_for_reader ? INPUT_KEPT_BYTES : RUN_BYTES_MAX;
+    if (!waits_for_reader && memory_budget_has_many_senders(front->options.memory)) {
+        most = MEMORY_TINY_BYTES;
+    }
     backlog->takes_input = session->has_more && input < most;
     backlog->is_stuck = (waits_for_reader && !backlog->takes_input) || unread > LIMIT_OUTPUT_BYTES;
     front->backlogs.has_stuck |= backlog->is_stuck;

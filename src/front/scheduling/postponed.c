@@ -1,5 +1,6 @@
 #include "front/scheduling/postponed.h"
 
+#include "base/numbers.h"
 #include "front/commands/blocking.h"
 #include "front/pending.h"
 
@@ -9,18 +10,23 @@ struct postponed {
     struct list_node link;
     enum postponed_kind kind;
     uint64_t token;
-    size_t bytes;          /* to reserve */
+    size_t bytes;          /* of its result, or of its values */
     struct blob operation; /* encoded */
 };
 
 /* ---- reserving ---- */
 
-/* A write copies its values for the lock, the record, the disk, the replicas and the reply. The upper limit lets a very
- * large write run alone without making small scripts wait. */
-static size_t write_cost(const struct front *front, size_t bytes) {
-    enum { COPIES = 12 };
-    const size_t bytes_max = 2 * front->options.memory->tight_bytes;
-    return bytes > bytes_max ? bytes : bytes * COPIES > bytes_max ? bytes_max : bytes * COPIES;
+/* What an operation reserves of the clients' share. The reply of a write is copied for its receipt and for each step of
+ * its way. The upper limit lets a very large write run alone without making small scripts wait. */
+static size_t result_cost(const struct front *front, enum postponed_kind kind, size_t bytes) {
+    enum { REPLY_COPIES = 6 };
+    const size_t bytes_max = front->options.memory->tight_bytes;
+    return kind == POSTPONED_READ || bytes > bytes_max ? bytes : min_u64(bytes * REPLY_COPIES, bytes_max);
+}
+
+/* A command whose arguments are large has claimed room already, which includes that for its reply. */
+static bool is_covered(const struct pending *pending, size_t bytes) {
+    return pending->room.claim != 0 && bytes <= pending->room.value_bytes + pending->room.value_bytes / 8;
 }
 
 static bool is_first_in_line(const struct pending *pending) {
@@ -73,6 +79,9 @@ static void reserve(struct front *front, struct flight *flight, enum postponed_k
 }
 
 bool postponed_release(struct front *front, struct flight *flight) {
+    if (flight->claim != 0) {
+        core_release_room(front->port.core, &flight->claim);
+    }
     if (flight->reserved_bytes == 0) {
         return false;
     }
@@ -84,9 +93,10 @@ bool postponed_release(struct front *front, struct flight *flight) {
     return true;
 }
 
+/* A read without a claim has memory only at this node, so it can be postponed again. */
 bool postponed_lacks_reservation(struct front *front, uint64_t token) {
     const struct flight *flight = flight_find(&front->flights, token);
-    return flight != NULL && flight->reserved_bytes == 0;
+    return flight != NULL && (flight->reserved_bytes == 0 || (!flight->reserves_for_write && flight->claim == 0));
 }
 
 bool postponed_reserve_read(struct front *front, uint64_t token, size_t bytes, struct instant now) {
@@ -107,10 +117,18 @@ bool postponed_reserve_write(struct front *front, uint64_t token, size_t bytes, 
     struct flight *flight = flight_find(&front->flights, token);
     ENSURE(flight != NULL);
     front->now = now;
-    if (!list_empty(&front->reservations.postponed) || !fits(front, flight->pending, write_cost(front, bytes))) {
-        return false;
+    const size_t cost = result_cost(front, POSTPONED_WRITE, bytes);
+    if (!is_covered(flight->pending, bytes)) {
+        if (!list_empty(&front->reservations.postponed) || !fits(front, flight->pending, cost)) {
+            return false;
+        }
+        flight->claim =
+            core_claim_room(front->port.core, &(struct room_request){.value_bytes = bytes, .cannot_wait = true});
+        if (flight->claim == 0) {
+            return false;
+        }
     }
-    reserve(front, flight, POSTPONED_WRITE, write_cost(front, bytes));
+    reserve(front, flight, POSTPONED_WRITE, flight->claim != 0 ? cost : 0);
     return true;
 }
 
@@ -125,12 +143,14 @@ bool postponed_add(struct front *front, uint64_t token, const struct operation *
                    struct instant now) {
     struct flight *flight = flight_find(&front->flights, token);
     const enum postponed_kind kind = kind_of(operation);
-    const size_t cost = kind == POSTPONED_READ ? bytes : write_cost(front, bytes);
     struct buffer encoded = {0};
     if (flight == NULL) {
         return false;
     }
     (void)postponed_release(front, flight);
+    if (kind == POSTPONED_READ ? bytes > front->options.memory->transit_bytes : !is_covered(flight->pending, bytes)) {
+        core_release_room(front->port.core, &flight->pending->room.claim);
+    }
     flight->postponed_at = flight->postponed_at.ns != 0 ? flight->postponed_at : now;
     if (flight->pending->session != NULL) {
         backlog_learn(flight->pending->session, bytes);
@@ -138,18 +158,23 @@ bool postponed_add(struct front *front, uint64_t token, const struct operation *
     operation_encode(&encoded, operation);
     struct postponed *postponed = (void *)blob_take(&front->blobs, sizeof(*postponed)).data;
     *postponed = (struct postponed){
-        .kind = kind, .token = token, .bytes = cost, .operation = blob_copy(&front->blobs, buffer_view(&encoded))};
+        .kind = kind, .token = token, .bytes = bytes, .operation = blob_copy(&front->blobs, buffer_view(&encoded))};
     buffer_release(&encoded);
     list_push_back(&front->reservations.postponed, &postponed->link);
     core_poll_memory(front->port.core);
     return true;
 }
 
-static void repeat(struct front *front, const struct postponed *postponed) {
+static struct operation operation_of(const struct postponed *postponed) {
     struct reader reader = reader_of(blob_view(&postponed->operation));
     struct operation operation;
     bool is_valid = operation_decode(&reader, &operation);
     ENSURE(is_valid);
+    return operation;
+}
+
+static void repeat(struct front *front, const struct postponed *postponed) {
+    struct operation operation = operation_of(postponed);
     operation.deadline_ms = pending_usual_deadline_ms(front, &operation);
     front->port.submit(front->port.self, &operation, postponed->token);
 }
@@ -163,15 +188,49 @@ static bool is_unwanted(const struct front *front, const struct pending *pending
            (pending->session == NULL || blocking_client_presence(front, pending) != CLIENT_CONNECTED);
 }
 
+/* The session's later commands may be waiting for this one, so they must not keep the room that it needs. */
+static void release_later_claims(struct front *front, const struct pending *pending) {
+    for (struct pending *later = pending->session != NULL ? pending->next : NULL; later != NULL; later = later->next) {
+        core_release_room(front->port.core, &later->room.claim);
+    }
+}
+
+/* An operation claims its room last, because it must not wait for anything else while it has a claim. A read needs one
+ * if its result is too large for the share of results in transit (coordinator/large_reads.h). */
+static bool may_repeat(struct front *front, struct flight *flight, const struct postponed *postponed) {
+    const bool is_read = postponed->kind == POSTPONED_READ;
+    if (!is_read && is_covered(flight->pending, postponed->bytes)) {
+        return true;
+    }
+    if (flight->claim != 0 && !core_has_room(front->port.core, flight->claim)) {
+        release_later_claims(front, flight->pending);
+        return false;
+    }
+    if (!has_room(front, flight->pending, postponed->kind, result_cost(front, postponed->kind, postponed->bytes))) {
+        core_release_room(front->port.core, &flight->claim);
+        return false;
+    }
+    if (is_read && postponed->bytes <= front->options.memory->transit_bytes) {
+        return true;
+    }
+    if (flight->claim == 0) {
+        const struct operation operation = operation_of(postponed);
+        const size_t bytes = postponed->bytes > operation.value.size ? postponed->bytes : operation.value.size;
+        flight->claim =
+            core_claim_room(front->port.core, &(struct room_request){.value_bytes = bytes, .operation = &operation});
+    }
+    return core_has_room(front->port.core, flight->claim);
+}
+
 enum verdict { VERDICT_WAIT, VERDICT_REPEAT, VERDICT_FAIL };
 
 /* An operation behind another command of its session may find room when that command has ended. */
-static enum verdict judge(struct front *front, const struct flight *flight, const struct postponed *postponed) {
+static enum verdict judge(struct front *front, struct flight *flight, const struct postponed *postponed) {
     const struct pending *pending = flight->pending;
     if (reservations_waited_too_long(front, flight->postponed_at)) {
         return VERDICT_FAIL;
     }
-    if (has_room(front, pending, postponed->kind, postponed->bytes)) {
+    if (may_repeat(front, flight, postponed)) {
         return is_unwanted(front, pending, postponed->kind) ? VERDICT_FAIL : VERDICT_REPEAT;
     }
     const bool is_hopeless = is_first_in_line(pending) && reservations_are_stalled(front);
@@ -186,18 +245,19 @@ void postponed_poll(struct front *front, struct wall_time wall, struct arena *ar
     struct list_node *node;
     list_init(&waiting);
     list_append(&waiting, &front->reservations.postponed);
-    while (bytes < bytes_max && arena_bytes(arena) < bytes_max && (node = list_take_first(&waiting)) != NULL) {
+    while (arena_bytes(arena) < bytes_max && (node = list_take_first(&waiting)) != NULL) {
         struct postponed *postponed = CONTAINER_OF(node, struct postponed, link);
         struct flight *flight = flight_find(&front->flights, postponed->token);
         ENSURE(flight != NULL);
-        const enum verdict verdict = judge(front, flight, postponed);
+        const bool has_turn = bytes < bytes_max || flight->claim != 0;
+        const enum verdict verdict = has_turn ? judge(front, flight, postponed) : VERDICT_WAIT;
         if (verdict == VERDICT_WAIT) {
             list_push_back(&front->reservations.postponed, node);
             continue;
         }
         if (verdict == VERDICT_REPEAT) {
             bytes += postponed->bytes;
-            reserve(front, flight, postponed->kind, postponed->bytes);
+            reserve(front, flight, postponed->kind, result_cost(front, postponed->kind, postponed->bytes));
             repeat(front, postponed);
         } else {
             front_complete(front, postponed->token, &busy, front->now, wall, arena);

@@ -1,14 +1,16 @@
 #include "front/scheduling/reservations.h"
 
+#include "base/numbers.h"
 #include "front/call.h"
 #include "front/commands/commands.h"
+#include "front/scripts/scripted.h"
 #include "front/transactions/watched.h"
 #include "types/element_cost.h"
 
 enum {
     WAIT_DEADLINES_MAX = 30,
     FREE_INPUT_BYTES = 2 * MEMORY_LARGE_BYTES,
-    VALUE_COPIES = 4, /* the request, the record, the batch for the disk, and the messages to replicas */
+    ELEMENT_BYTES_PER_VALUE_BYTE = 4, /* so a command with some hundred arguments is large too */
 };
 
 static struct session *session_of(struct list_node *node) {
@@ -25,11 +27,12 @@ void reservations_note_progress(const struct front *front) {
     atomic_store_explicit(&front->options.memory->progress_ns, front->now.ns, memory_order_relaxed);
 }
 
-/* A write in progress ends by its own deadline. */
+/* A write in progress ends by its own deadline, and one that waits gets its turn. */
 bool reservations_are_stalled(const struct front *front) {
     const struct memory_budget *budget = front->options.memory;
     const struct instant progress = {atomic_load_explicit(&budget->progress_ns, memory_order_relaxed)};
-    return memory_budget_used(budget, MEMORY_FOR_WRITES) == 0 &&
+    return memory_budget_used(budget, MEMORY_FOR_WRITES) + memory_budget_used(budget, MEMORY_FOR_ALLOWANCE) == 0 &&
+           atomic_load_explicit(&budget->waiting_writes, memory_order_relaxed) == 0 &&
            has_passed(front, progress, front->options.deadline_ms);
 }
 
@@ -43,19 +46,21 @@ static size_t report_clients(struct front *front) {
     struct reservations *all = &front->reservations;
     size_t bytes = front->backlogs.bytes + front->backlogs.gathered_bytes + all->sent_bytes + all->read_bytes +
                    all->late_write_bytes;
+    (void)memory_budget_report(front->options.memory, MEMORY_FOR_SHORT_INPUT, &all->short_input, all->free_bytes);
     return memory_budget_report(front->options.memory, MEMORY_FOR_CLIENTS, &all->clients, bytes - all->free_bytes);
-}
-
-/* A decrease wraps around. */
-static void add_write_bytes(struct front *front, size_t bytes) {
-    struct reservations *all = &front->reservations;
-    all->write_bytes += bytes;
-    reservations_note_progress(front);
-    (void)memory_budget_report(front->options.memory, MEMORY_FOR_WRITES, &all->writes, all->write_bytes);
 }
 
 static size_t bytes_of(const struct session *session) {
     return session->backlog.counted_bytes + session->reservation.sent_bytes;
+}
+
+/* Input that was free stays so, because its client could not be stopped any sooner. */
+static size_t free_bytes_of(const struct front *front, const struct session *session) {
+    const size_t input_bytes = buffer_size(&session->input);
+    if (input_bytes > 0 && memory_budget_has_many_senders(front->options.memory)) {
+        return min_u64(input_bytes, max_u64(session->reservation.free_bytes, 2 * (size_t)MEMORY_TINY_BYTES));
+    }
+    return min_u64(input_bytes, FREE_INPUT_BYTES);
 }
 
 static void count(struct front *front, struct session *session) {
@@ -64,8 +69,7 @@ static void count(struct front *front, struct session *session) {
     const size_t after = session->backlog.counted_bytes;
     front->reservations.sent_bytes += session->output.begin - session->reservation.sent_bytes;
     session->reservation.sent_bytes = session->output.begin;
-    const size_t input_bytes = buffer_size(&session->input);
-    const size_t free_bytes = input_bytes < FREE_INPUT_BYTES ? input_bytes : FREE_INPUT_BYTES;
+    const size_t free_bytes = free_bytes_of(front, session);
     front->reservations.free_bytes += free_bytes - session->reservation.free_bytes;
     session->reservation.free_bytes = free_bytes;
     if (before != after && (before > MEMORY_LARGE_BYTES || after > MEMORY_LARGE_BYTES)) {
@@ -107,11 +111,15 @@ bool reservations_are_full(struct front *front, size_t own_bytes) {
     return budget != NULL && reservations_of_others(front, own_bytes) > budget->full_bytes;
 }
 
+size_t reservations_request_bytes_max(const struct front *front) {
+    return front->options.memory != NULL ? front->options.memory->request_bytes : LIMIT_COMMAND_BYTES;
+}
+
 /* ---- waiting ---- */
 
 static void relink(struct front *front, struct session *session) {
     struct reservation *own = &session->reservation;
-    bool matters = bytes_of(session) > MEMORY_LARGE_BYTES || own->wait != MEMORY_WAIT_NONE || own->granted_bytes > 0;
+    bool matters = bytes_of(session) > MEMORY_LARGE_BYTES || own->wait != MEMORY_WAIT_NONE || own->room.claim != 0;
     if (matters && !list_node_linked(&own->link)) {
         list_push_back(&front->reservations.sessions, &own->link);
     } else if (!matters && list_node_linked(&own->link)) {
@@ -131,8 +139,10 @@ static void begin_wait(struct front *front, struct session *session, enum memory
 /* ---- input ---- */
 
 static bool receives_large_command(const struct session *session) {
-    return buffer_size(&session->input) > MEMORY_LARGE_BYTES && !session->has_more && !session->is_closing &&
-           resp_may_refuse(&session->parser);
+    const size_t bytes = buffer_size(&session->input);
+    const bool is_large = bytes > MEMORY_LARGE_BYTES ||
+                          (bytes > MEMORY_TINY_BYTES && memory_budget_has_many_senders(session->front->options.memory));
+    return is_large && !session->has_more && !session->is_closing && resp_may_refuse(&session->parser);
 }
 
 /* While a complete write waits, receiving another would only take more memory. */
@@ -142,7 +152,8 @@ static bool may_receive(struct front *front, struct session *session) {
         reservations_of_others(front, 0) <= budget->tight_bytes) {
         return true;
     }
-    if (reservations_are_full(front, bytes_of(session)) || memory_permit_holder(budget, PERMIT_WRITE) != NULL ||
+    if (reservations_are_full(front, bytes_of(session)) ||
+        atomic_load_explicit(&budget->waiting_writes, memory_order_relaxed) > 0 ||
         !memory_permit_take(budget, PERMIT_RECEIVE, session)) {
         return false;
     }
@@ -179,9 +190,8 @@ void reservations_forget(struct front *front, struct session *session) {
     if (budget == NULL) {
         return;
     }
-    reservations_revoke(front, session);
+    core_release_room(front->port.core, &session->reservation.room.claim);
     memory_permit_give(budget, PERMIT_RECEIVE, session);
-    memory_permit_give(budget, PERMIT_WRITE, session);
     front->reservations.free_bytes -= session->reservation.free_bytes;
     front->reservations.sent_bytes -= session->reservation.sent_bytes;
     list_remove_if_linked(&session->reservation.link);
@@ -190,45 +200,72 @@ void reservations_forget(struct front *front, struct session *session) {
 
 /* ---- commands ---- */
 
-/* A blocked command could keep its reservation for any time. */
-static struct command_needs needs_of(const struct call *call) {
-    const struct command *command = call->command;
-    const struct batch *batch = command->run == run_exec ? call->session->batch : NULL;
-    struct command_needs needs = {.may_reply_long = batch != NULL || command_runs_script(command)};
-    if (!needs.may_reply_long && (command->flags & (COMMAND_WRITE | COMMAND_BLOCKING)) != COMMAND_WRITE) {
-        return needs;
+struct key_list {
+    struct view *keys;
+    size_t count;
+};
+
+static void add_keys(const struct call *call, const struct view *arguments, size_t count, struct key_list *list) {
+    const struct command *command = command_named(call->front, arguments, count);
+    for (size_t key = 0; command != NULL && (key = command_next_key(command, arguments, count, key)) != 0;) {
+        list->keys = arena_grow(call->turn->arena, list->keys, list->count, sizeof(*list->keys));
+        list->keys[list->count++] = database_stored(call->session->database, arguments[key], call->turn->arena);
     }
-    size_t bytes = batch != NULL ? buffer_size(&batch->commands) : 0;
-    for (size_t i = 0; i < call->count; i++) {
-        bytes += call->arguments[i].size;
-    }
-    bytes = VALUE_COPIES * bytes + element_cost(ELEMENTS_READ, batch != NULL ? batch->count : call->count, 0);
-    needs.write_bytes = bytes > (size_t)VALUE_COPIES * MEMORY_LARGE_BYTES ? bytes : 0;
-    return needs;
 }
 
-/* The session keeps the permit while it waits for other writes to end. */
-static bool try_grant(struct front *front, struct session *session) {
-    struct memory_budget *budget = front->options.memory;
-    struct reservation *own = &session->reservation;
-    if (own->needs.may_reply_long && reservations_are_full(front, session->backlog.counted_bytes)) {
-        memory_permit_give(budget, PERMIT_WRITE, session);
-        return false;
+static struct key_list keys_of(const struct call *call, const struct batch *batch) {
+    struct key_list list = {0};
+    struct reader queued = reader_of(batch != NULL ? buffer_view(&batch->commands) : (struct view){0});
+    add_keys(call, call->arguments, call->count, &list);
+    while (reader_left(&queued) > 0) {
+        size_t count;
+        const struct view *arguments = view_list_read(&queued, call->turn->arena, &count);
+        ENSURE(!queued.failed);
+        add_keys(call, arguments, count, &list);
     }
-    if (own->granted_bytes >= own->needs.write_bytes) {
+    return list;
+}
+
+/* `batch` is the queue of an EXEC, or NULL. */
+static void claim_room_if_large(const struct call *call, const struct batch *batch) {
+    struct room_request request = {.value_bytes = batch != NULL ? buffer_size(&batch->commands) : 0,
+                                   .other_bytes =
+                                       element_cost(ELEMENTS_READ, batch != NULL ? batch->count : call->count, 0)};
+    for (size_t i = 0; i < call->count; i++) {
+        request.value_bytes += call->arguments[i].size;
+    }
+    if (request.value_bytes + request.other_bytes / ELEMENT_BYTES_PER_VALUE_BYTE > MEMORY_LARGE_BYTES) {
+        const struct key_list list = keys_of(call, batch);
+        request.keys = list.keys;
+        request.key_count = list.count;
+        call->session->reservation.room =
+            (struct write_room){core_claim_room(call->front->port.core, &request), request.value_bytes};
+    }
+}
+
+/* A command that waits without a claim waits for room for its reply, and asks again when it is woken. */
+static bool may_start(struct front *front, const struct session *session) {
+    const uint64_t claim = session->reservation.room.claim;
+    return claim != 0 ? core_has_room(front->port.core, claim)
+                      : !reservations_are_full(front, session->backlog.counted_bytes);
+}
+
+/* A blocked command could keep its claim for any time. */
+static bool try_admit(const struct call *call) {
+    const struct command *command = call->command;
+    struct session *session = call->session;
+    const struct batch *batch = command->run == run_exec ? session->batch : NULL;
+    const bool may_reply_long = batch != NULL || command_runs_script(command);
+    if (!may_reply_long && (command->flags & (COMMAND_WRITE | COMMAND_BLOCKING)) != COMMAND_WRITE) {
         return true;
     }
-    if (!memory_permit_take(budget, PERMIT_WRITE, session)) {
-        return false;
+    if (session->reservation.room.claim == 0) {
+        if (may_reply_long && !may_start(call->front, session)) {
+            return false;
+        }
+        claim_room_if_large(call, batch);
     }
-    const size_t used = memory_budget_used(budget, MEMORY_FOR_WRITES);
-    if (used > 0 && used + own->needs.write_bytes > budget->write_bytes) {
-        return false;
-    }
-    add_write_bytes(front, own->needs.write_bytes - own->granted_bytes);
-    own->granted_bytes = own->needs.write_bytes;
-    memory_permit_give(budget, PERMIT_WRITE, session);
-    return true;
+    return session->reservation.room.claim == 0 || may_start(call->front, session);
 }
 
 bool reservations_admit(struct call *call) {
@@ -241,8 +278,7 @@ bool reservations_admit(struct call *call) {
     }
     const bool has_expired = own->wait == MEMORY_WAIT_EXPIRED;
     own->wait = MEMORY_WAIT_NONE;
-    own->needs = needs_of(call);
-    if (try_grant(front, session)) {
+    if (try_admit(call)) {
         return true;
     }
     if (!has_expired) {
@@ -250,7 +286,6 @@ bool reservations_admit(struct call *call) {
         call->has_to_wait = true;
         return false;
     }
-    memory_permit_give(front->options.memory, PERMIT_WRITE, session);
     if (call->command->run == run_exec) {
         session_end_batch(front, session);
         watched_clear(session);
@@ -259,17 +294,34 @@ bool reservations_admit(struct call *call) {
     return false;
 }
 
+bool reservations_admit_run(struct call *call, const struct call *calls, size_t count, size_t bytes) {
+    struct front *front = call->front;
+    struct write_room *room = &call->session->reservation.room;
+    if (front->options.memory != NULL && room->claim == 0 && bytes > MEMORY_LARGE_BYTES) {
+        struct key_list list = {0};
+        for (size_t i = 0; i < count; i++) {
+            add_keys(call, calls[i].arguments, calls[i].count, &list);
+        }
+        const struct room_request request = {.value_bytes = bytes, .keys = list.keys, .key_count = list.count};
+        *room = (struct write_room){core_claim_room(front->port.core, &request), bytes};
+    }
+    if (room->claim == 0 || core_has_room(front->port.core, room->claim)) {
+        return true;
+    }
+    begin_wait(front, call->session, MEMORY_WAIT_COMMAND);
+    return false;
+}
+
 void reservations_revoke(struct front *front, struct session *session) {
-    if (session->reservation.granted_bytes > 0) {
-        add_write_bytes(front, -session->reservation.granted_bytes);
-        session->reservation.granted_bytes = 0;
+    if (session->reservation.room.claim != 0 && session->reservation.wait != MEMORY_WAIT_COMMAND) {
+        core_release_room(front->port.core, &session->reservation.room.claim);
     }
 }
 
 void reservations_end_command(struct front *front, struct pending *pending) {
-    if (pending->reserved_bytes > 0) {
-        add_write_bytes(front, -pending->reserved_bytes);
-        pending->reserved_bytes = 0;
+    if (pending->room.claim != 0) {
+        core_release_room(front->port.core, &pending->room.claim);
+        reservations_note_progress(front);
     }
     if (front->options.memory != NULL) {
         memory_permit_give(front->options.memory, PERMIT_GATHER, pending);
@@ -281,7 +333,7 @@ void reservations_end_command(struct front *front, struct pending *pending) {
 static void give_up(struct front *front, struct session *session) {
     struct reservation *own = &session->reservation;
     if (own->wait == MEMORY_WAIT_COMMAND) {
-        memory_permit_give(front->options.memory, PERMIT_WRITE, session);
+        core_release_room(front->port.core, &own->room.claim);
         own->wait = MEMORY_WAIT_EXPIRED;
         return;
     }
@@ -298,8 +350,9 @@ static bool poll_session(struct front *front, struct session *session) {
     if (own->wait != MEMORY_WAIT_INPUT && own->wait != MEMORY_WAIT_COMMAND) {
         return false;
     }
-    if (own->wait == MEMORY_WAIT_INPUT ? may_receive(front, session) : try_grant(front, session)) {
+    if (own->wait == MEMORY_WAIT_INPUT ? may_receive(front, session) : may_start(front, session)) {
         own->wait = MEMORY_WAIT_NONE;
+        own->since = front->now;
     } else if (reservations_are_stalled(front) || reservations_waited_too_long(front, own->since)) {
         give_up(front, session);
     } else {
@@ -342,7 +395,9 @@ void reservations_tick(struct front *front) {
     }
     for (struct list_node *node = list_first(&all->sessions); node != NULL; node = list_next(&all->sessions, node)) {
         struct session *session = session_of(node);
-        reservations_revoke(front, session);
+        if (has_passed(front, session->reservation.since, idle_ms)) {
+            reservations_revoke(front, session);
+        }
         if (has_passed(front, session->last_input, idle_ms) && has_passed(front, session->reservation.since, idle_ms)) {
             memory_permit_give(front->options.memory, PERMIT_RECEIVE, session);
         }

@@ -21,31 +21,30 @@ struct session;
 
 enum memory_wait { MEMORY_WAIT_NONE, MEMORY_WAIT_INPUT, MEMORY_WAIT_COMMAND, MEMORY_WAIT_EXPIRED };
 
-struct command_needs {
-    size_t write_bytes; /* 0: it is not a large write */
-    bool may_reply_long;
+/* A large write's claim for memory (core/api.h). */
+struct write_room {
+    uint64_t claim; /* 0: none */
+    size_t value_bytes;
 };
 
 /* A session's part. */
 struct reservation {
     struct list_node link; /* while it holds much, or waits */
     enum memory_wait wait;
-    struct instant since; /* when it began to wait, or last got the permit to receive */
-    struct command_needs needs;
-    size_t granted_bytes; /* for its next command, which takes them over */
-    size_t sent_bytes;    /* of its output buffer, which is freed only when all of it is sent */
-    size_t free_bytes;    /* of its input, which was read before the session could be stopped */
+    struct instant since;   /* when it began to wait, or last got what it waited for */
+    struct write_room room; /* for its next command, which takes it over */
+    size_t sent_bytes;      /* of its output buffer, which is freed only when all of it is sent */
+    size_t free_bytes;      /* of its input, which was read before the session could be stopped */
 };
 
 struct reservations {
     struct list sessions;
     struct list postponed; /* postponed.h */
     size_t sent_bytes;
-    size_t free_bytes; /* not counted, or many waiting sessions would leave no room for any of them */
-    size_t write_bytes;
+    size_t free_bytes;       /* counted apart, or many waiting sessions would leave no room for any of them */
     size_t read_bytes;       /* for the results of reads that are being repeated */
-    size_t late_write_bytes; /* for writes that have turned out to be large */
-    struct memory_account clients, writes;
+    size_t late_write_bytes; /* for the replies of writes that have turned out to be large */
+    struct memory_account clients, short_input;
     struct instant recounted;
 };
 
@@ -54,6 +53,9 @@ void reservations_settle(struct front *front, struct session *session);
 void reservations_forget(struct front *front, struct session *session);
 /* Returns false if the command has to wait, or has been refused. */
 bool reservations_admit(struct call *call);
+/* Likewise for pipelined commands of that total size, which are to run as one transaction (ordering/runs.h). The caller
+ * makes the first of them wait. */
+bool reservations_admit_run(struct call *call, const struct call *calls, size_t count, size_t bytes);
 /* Returns what was granted to a command that has not taken it over. */
 void reservations_revoke(struct front *front, struct session *session);
 void reservations_end_command(struct front *front, struct pending *pending);
@@ -63,6 +65,9 @@ void reservations_poll(struct front *front, struct instant now);
 
 /* Clients hold so much that none may add something long. `own_bytes`: what the asking command holds itself. */
 bool reservations_are_full(struct front *front, size_t own_bytes);
+
+/* The most that one command, or the queue for one EXEC, may have. */
+size_t reservations_request_bytes_max(const struct front *front);
 
 /* The following need a budget. */
 

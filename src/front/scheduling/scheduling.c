@@ -87,7 +87,7 @@ bool scheduling_admits(struct call *call) {
     if (session->flow.state != FLOW_REFUSED || need != FLOW_STARTS_OR_FAILS) {
         guess_cost(&session->flow, call->command->keys.last < 0 ? call->count : 0);
         /* A command that waited would lose the memory that it has been granted. */
-        call->has_to_wait = session->reservation.granted_bytes == 0 && !flow_may_work(&session->flow, need);
+        call->has_to_wait = session->reservation.room.claim == 0 && !flow_may_work(&session->flow, need);
         return !call->has_to_wait;
     }
     if (call->command->run == run_exec) {

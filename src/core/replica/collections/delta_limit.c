@@ -17,7 +17,7 @@ static size_t shard_bytes_max(const struct shard *shard) {
     const struct memory_budget *budget = shard->load.budget.shared;
     const size_t min = FULL_KEYS_MIN * key_bytes_max(shard);
     const size_t max = FULL_KEYS_MAX * key_bytes_max(shard);
-    const size_t share = budget != NULL ? 2 * budget->write_bytes / shard->options.shard_count : max;
+    const size_t share = budget != NULL ? budget->write_bytes / shard->options.shard_count : max;
     return share < min ? min : share > max ? max : share;
 }
 
