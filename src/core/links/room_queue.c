@@ -4,7 +4,13 @@
 #include "links/lane.h"
 #include "shared/shard_state.h"
 
-enum { POLL_MS = 1, BACKLOG_PATIENCE_MS_MIN = 1000, BACKLOG_PATIENCES_MAX = 4, BACKLOG_DIVISOR = 4 };
+enum {
+    POLL_MS = 1,
+    BACKLOG_PATIENCE_MS_MIN = 1000,
+    BACKLOG_PATIENCE_MS_MAX = 5000,
+    BACKLOG_PATIENCES_MAX = 4,
+    BACKLOG_DIVISOR = 4
+};
 
 static struct room_ticket *first_ticket(const struct shard *shard) {
     return ITEM_OF(list_first(&shard->room_queue->waiting), struct room_ticket, link);
@@ -43,7 +49,8 @@ static bool must_await_backlog(struct shard *shard) {
     }
     queue->backlog_seen_bytes = bytes;
     queue->backlog_met_at = queue->backlog_met_at.ns != 0 ? queue->backlog_met_at : shard_now(shard);
-    const uint64_t patience_ms = max_u64(shard->options.deadline_ms, BACKLOG_PATIENCE_MS_MIN);
+    const uint64_t patience_ms =
+        min_u64(max_u64(shard->options.deadline_ms, BACKLOG_PATIENCE_MS_MIN), BACKLOG_PATIENCE_MS_MAX);
     return !shard_has_elapsed(shard, queue->backlog_shrunk_at, patience_ms) &&
            !shard_has_elapsed(shard, queue->backlog_met_at, BACKLOG_PATIENCES_MAX * patience_ms);
 }
