@@ -212,13 +212,24 @@ static void note_safe(struct region_run *run, uint32_t from, uint32_t to) {
     }
 }
 
+/* A log without a majority cannot commit the entries that it has, so they count as unshipped. */
+static bool may_lack_majority(const struct region_run *run) {
+    for (uint32_t region = 0; region < run->plan.count; region++) {
+        const uint32_t down = count_down(run, 1U << region);
+        if (down > 0 && 2 * down >= run->plan.layout.replicas[region]) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool shipping_check_has_shipped(const struct region_run *run, struct instant until) {
     bool has_shipped = true;
     for (uint32_t to = 0; to < SIM_REGIONS_MAX; to++) {
         has_shipped = has_shipped &&
                       (!regions_have(run->shipping.serving, to) || reported_until_ns(run, ALL_REGIONS, to) > until.ns);
     }
-    return has_shipped || count_down(run, ALL_REGIONS) >= cluster_copies_min(run->cluster);
+    return has_shipped || count_down(run, ALL_REGIONS) >= cluster_copies_min(run->cluster) || may_lack_majority(run);
 }
 
 void shipping_check_trace(const struct region_run *run) {
