@@ -36,7 +36,7 @@ if(GRAMME_SANITIZE MATCHES "address|memory")
     optimise(src/ring ring)
     optimise(src/store group_commit memory_engine object_buffer record_cache store)
     optimise(src/version object_codec)
-    optimise(src/wire frame message resp*)
+    optimise(src/wire frame message resp/resp*)
 endif()
 
 # The property tests.

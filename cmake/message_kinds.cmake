@@ -1,6 +1,6 @@
 # Scenarios name messages as the headers in src/wire do. This gives the scenario runner those names and their numbers.
 
-file(GLOB wire_headers CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/src/wire/*.h)
+file(GLOB_RECURSE wire_headers CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/src/wire/*.h)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${wire_headers})
 set(message_kinds "")
 foreach(header ${wire_headers})

@@ -6,7 +6,7 @@
 #include "store/object_buffer.h"
 #include "store/seal.h"
 #include "version/object_codec.h"
-#include "wire/vote_record.h"
+#include "wire/log/vote_record.h"
 
 /* Of the hashes of a partition's keys. */
 struct key_sums {

@@ -1,7 +1,7 @@
 #include "sim/checkers/invariants.h"
 
 #include "base/mutant.h"
-#include "coordinator/key_lock.h"
+#include "coordinator/locks/key_lock.h"
 #include "transactions/transaction_keys.h"
 #include "transactions/transaction_table.h"
 

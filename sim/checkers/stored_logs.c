@@ -6,7 +6,7 @@
 #include "store/object_buffer.h"
 #include "store/seal.h"
 #include "version/object_codec.h"
-#include "wire/vote_record.h"
+#include "wire/log/vote_record.h"
 
 struct log_search {
     struct arena *arena;

@@ -1,6 +1,6 @@
 #include "sim/clients/backup.h"
 
-#include "wire/resp_reader.h"
+#include "wire/resp/resp_reader.h"
 
 static struct cluster *cluster_of(const struct sim_backup *backup) {
     return backup->plan.asked->cluster;

@@ -17,7 +17,7 @@
 #define GRAMME_SIM_CLIENTS_BANK_H
 
 #include "sim/checkers/history.h"
-#include "wire/resp_reader.h"
+#include "wire/resp/resp_reader.h"
 
 struct client;
 

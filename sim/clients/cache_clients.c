@@ -3,7 +3,7 @@
 #include "replica/replica.h"
 #include "shared/shard_state.h"
 #include "sim/checkers/final.h"
-#include "wire/resp_reader.h"
+#include "wire/resp/resp_reader.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -4,7 +4,7 @@
 #include "base/run_queue.h"
 #include "ring/database.h"
 #include "sim/faults/recent_faults.h"
-#include "wire/resp_writer.h"
+#include "wire/resp/resp_writer.h"
 
 #include <stdio.h>
 #include <stdlib.h>

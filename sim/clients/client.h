@@ -9,7 +9,7 @@
 #include "sim/checkers/history.h"
 #include "sim/checkers/transfer_watch.h"
 #include "sim/clients/scenarios.h"
-#include "wire/resp_reader.h"
+#include "wire/resp/resp_reader.h"
 
 enum {
     CLIENT_SHOWN_MOST = 64,

@@ -3,7 +3,7 @@
  * (sim/checkers/isolation.h). */
 #include "sim/clients/client_parts.h"
 
-#include "wire/resp_writer.h"
+#include "wire/resp/resp_writer.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 #include "sim/clients/event_clients.h"
 
 #include "shared/shard_state.h"
-#include "wire/resp_reader.h"
+#include "wire/resp/resp_reader.h"
 
 #include <inttypes.h>
 #include <stdio.h>

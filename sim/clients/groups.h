@@ -12,7 +12,7 @@
 
 #include "sim/checkers/history.h"
 #include "types/stream_id.h"
-#include "wire/resp_reader.h"
+#include "wire/resp/resp_reader.h"
 
 struct client;
 struct workload;

@@ -3,7 +3,7 @@
 #define GRAMME_SIM_CLIENTS_LINE_CLIENT_H
 
 #include "sim/world/cluster.h"
-#include "wire/resp_reader.h"
+#include "wire/resp/resp_reader.h"
 
 /* The owner sets the members before `session`, and leaves the others zero. */
 struct line_client {

@@ -14,7 +14,7 @@
 #define GRAMME_SIM_CLIENTS_SCENARIOS_H
 
 #include "sim/checkers/history.h"
-#include "wire/resp_reader.h"
+#include "wire/resp/resp_reader.h"
 
 struct client;
 

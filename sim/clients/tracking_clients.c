@@ -4,7 +4,7 @@
 #include "shared/shard_state.h"
 #include "sim/checkers/final.h"
 #include "version/shown.h"
-#include "wire/resp_reader.h"
+#include "wire/resp/resp_reader.h"
 
 #include <inttypes.h>
 #include <stdio.h>

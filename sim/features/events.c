@@ -3,7 +3,7 @@
 #include "base/numbers.h"
 #include "sim/clients/event_clients.h"
 #include "sim/features/feature_run.h"
-#include "wire/key_event.h"
+#include "wire/events/key_event.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -7,7 +7,7 @@
 #include "sim/faults/planned_work.h"
 #include "sim/regions/disk_loss.h"
 #include "sim/world/trace_line.h"
-#include "wire/vote_message.h"
+#include "wire/log/vote_message.h"
 
 #include <stdarg.h>
 #include <stdio.h>

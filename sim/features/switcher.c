@@ -2,7 +2,7 @@
 
 #include "shared/shard_state.h"
 #include "sim/serial/requests.h"
-#include "wire/text.h"
+#include "wire/resp/text.h"
 
 #include <stdio.h>
 

@@ -2,7 +2,7 @@
 
 #include "base/heap.h"
 #include "base/numbers.h"
-#include "wire/resp_reader.h"
+#include "wire/resp/resp_reader.h"
 
 enum { ACTIVE_MAX = 1500, BACKOFF_MS_MIN = 25, BACKOFF_MS_MAX = 100 };
 

@@ -3,7 +3,7 @@
 
 #include "base/pattern.h"
 #include "sim/play/player.h"
-#include "wire/resp_reader.h"
+#include "wire/resp/resp_reader.h"
 
 enum { REPLY_PATIENCE_MS = 30000, REPLY_POLL_US = 100, ASK_AGAIN_MS = 100 };
 

@@ -5,7 +5,7 @@
 #include "sim/play/player.h"
 #include "sim/world/trace_line.h"
 #include "sim/faults/upgrades.h"
-#include "wire/key_event.h"
+#include "wire/events/key_event.h"
 
 enum { POLL_MS = 100 };
 

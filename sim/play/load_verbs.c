@@ -1,6 +1,6 @@
 /* The verbs that measure: many clients repeat their requests, while each round trip and fsync takes a fixed time. */
 #include "sim/play/player.h"
-#include "wire/resp_reader.h"
+#include "wire/resp/resp_reader.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 #include "sim/regions/link_faults.h"
 
-#include "wire/region_message.h"
+#include "wire/regions/region_message.h"
 
 enum { DOWN_MS_MAX = 5000, LATE_PER_MILLION = 200000 };
 

@@ -2,11 +2,11 @@
 
 #include "ring/regional_key.h"
 #include "sim/world/cluster.h"
-#include "wire/append_message.h"
-#include "wire/fence_message.h"
-#include "wire/group_message.h"
-#include "wire/region_message.h"
-#include "wire/vote_message.h"
+#include "wire/log/append_message.h"
+#include "wire/repair/fence_message.h"
+#include "wire/transactions/group_message.h"
+#include "wire/regions/region_message.h"
+#include "wire/log/vote_message.h"
 
 #include <stdio.h>
 

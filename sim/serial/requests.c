@@ -1,6 +1,6 @@
 #include "sim/serial/requests.h"
 
-#include "wire/text.h"
+#include "wire/resp/text.h"
 
 enum { HALF = 500000, STRING_ROWS = 3 };
 enum { VALUE_SPACING = 1000 }; /* so that increments do not reach the next value */

@@ -5,7 +5,7 @@
 #include "base/buffer.h"
 #include "base/rng.h"
 #include "sim/serial/search.h"
-#include "wire/resp_reader.h"
+#include "wire/resp/resp_reader.h"
 
 #define SERIAL_PREFIX  "serial:"
 #define SERIAL_CHANNEL "serial-news"

@@ -14,7 +14,7 @@
 #include "sim/world/world.h"
 #include "sim/world/memory_leaf.h"
 #include "store/store.h"
-#include "wire/member_record.h"
+#include "wire/members/member_record.h"
 
 enum { SIM_PLACE_SEED = 7, SIM_SCRUB_PERIOD_MS = 15000 };
 enum { LONG_TASK_REST_NS = 200 * 1000 }; /* so that other events come between the turns of a task */

@@ -4,8 +4,8 @@
 #include "sim/regions/regional_keys.h"
 #include "sim/world/tunnel_taps.h"
 #include "wire/frame.h"
-#include "wire/region_message.h"
-#include "wire/tunnel_message.h"
+#include "wire/regions/region_message.h"
+#include "wire/links/tunnel_message.h"
 
 /* HELLO, PROOF and STATE. Random faults spare them, because a handshake repeats nothing. */
 enum { HANDSHAKE_MESSAGES = 3 };

@@ -11,7 +11,7 @@
 #include "sim/world/cpu/cost.h"
 #include "sim/checkers/invariants.h"
 #include "sim/world/node_parts.h"
-#include "wire/member_record.h"
+#include "wire/members/member_record.h"
 #include "sim/world/speed_meter.h"
 #include "sim/checkers/summary_check.h"
 #include "sim/faults/machine_faults.h"

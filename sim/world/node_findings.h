@@ -3,7 +3,7 @@
 #define GRAMME_SIM_WORLD_NODE_FINDINGS_H
 
 #include "sim/world/cluster.h"
-#include "wire/finding.h"
+#include "wire/health/finding.h"
 
 /* False for a node that is down. */
 bool node_has_finding(const struct node *node, enum finding_kind kind);

@@ -2,7 +2,7 @@
 
 #include "store/metadata.h"
 #include "store/object_buffer.h"
-#include "wire/vote_record.h"
+#include "wire/log/vote_record.h"
 
 struct salvage {
     const struct partition *partition; /* NULL: the damaged records are lost */

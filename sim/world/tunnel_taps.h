@@ -3,7 +3,7 @@
 #ifndef GRAMME_SIM_WORLD_TUNNEL_TAPS_H
 #define GRAMME_SIM_WORLD_TUNNEL_TAPS_H
 
-#include "wire/tunnel_message.h"
+#include "wire/links/tunnel_message.h"
 
 struct tunnel_tap {
     uint64_t id;

@@ -12,7 +12,7 @@ struct buffer {
     size_t begin; /* first unread byte */
     size_t end;   /* one past the last byte */
     size_t capacity;
-    size_t reply_limit; /* for the RESP writer alone (wire/resp_writer.h); 0: none */
+    size_t reply_limit; /* for the RESP writer alone (wire/resp/resp_writer.h); 0: none */
 };
 
 void buffer_release(struct buffer *buffer);

@@ -4,7 +4,7 @@
 #define GRAMME_CLI_EXPLAIN_H
 
 #include "base/buffer.h"
-#include "wire/resp_reader.h"
+#include "wire/resp/resp_reader.h"
 
 /* Appends the text. False when the reply is nothing like an explanation. */
 bool explain_render(const struct resp_reply *reply, struct buffer *text);

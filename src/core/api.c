@@ -4,7 +4,7 @@
 #include "consensus/expiry_time.h"
 #include "coordinator/coordinator.h"
 #include "expiry/expiry_announcer.h"
-#include "coordinator/region_choice.h"
+#include "coordinator/regions/region_choice.h"
 #include "routing/router.h"
 #include "links/addresses.h"
 #include "links/member_space.h"

@@ -20,13 +20,13 @@
 #include "ring/keyspace.h"
 #include "ring/regions.h"
 #include "ring/ring.h"
-#include "wire/event_message.h"
+#include "wire/events/event_message.h"
 #include "wire/operation.h"
-#include "wire/publish_message.h"
-#include "wire/script_message.h"
-#include "wire/table_id.h"
-#include "wire/tracking_message.h"
-#include "wire/users_standing.h"
+#include "wire/events/publish_message.h"
+#include "wire/transactions/script_message.h"
+#include "wire/members/table_id.h"
+#include "wire/events/tracking_message.h"
+#include "wire/members/users_standing.h"
 
 struct execution;
 struct memory_budget;
@@ -297,7 +297,8 @@ struct core_listener {
      * ones, and must be disconnected. */
     void (*on_feed_loss)(void *self, enum feed_kind feed, struct instant lost_at);
     void (*on_note)(void *self, uint32_t from_shard, struct view note);
-    /* Appends the answer to one of wire/thread_question.h, or returns false if the question is not for it. */
+    /* Appends the answer to one of wire/operations/thread_question.h, or returns false if the question is not for
+     * it. */
     bool (*on_question)(void *self, struct view question, struct buffer *answer);
     /* Takes an OPERATION_CALL, and must answer it within two ticks unless the shard stops. At most one listener has it.
      */

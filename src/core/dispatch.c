@@ -1,7 +1,7 @@
 /* Serves the operations that are not one request at a key's coordinator. The router (routing/router.h) has brought
  * each of them to the shard that its kind calls for. */
 #include "coordinator/coordinator.h"
-#include "coordinator/node_reads.h"
+#include "coordinator/locks/node_reads.h"
 #include "core/steps.h"
 #include "members/flush.h"
 #include "members/keyspaces.h"

@@ -10,7 +10,7 @@
 #include "routing/router.h"
 #include "core/shard.h"
 #include "transactions/commit/prepared.h"
-#include "wire/text.h"
+#include "wire/resp/text.h"
 #include "links/addresses.h"
 #include "links/member_space.h"
 #include "links/detection.h"

@@ -1,6 +1,6 @@
 #include "core/health.h"
 
-#include "coordinator/region_choice.h"
+#include "coordinator/regions/region_choice.h"
 #include "core/shard.h"
 #include "links/lane.h"
 #include "members/advance.h"

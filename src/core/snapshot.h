@@ -15,7 +15,7 @@ struct snapshot {
     struct view uninformed; /* u16 partitions that this shard holds and may lack data of */
     struct view verdicts;   /* for snapshot_next_verdict() */
     struct view members;    /* JSON, as GRAMME.MEMBERS answers */
-    struct view findings;   /* { u8 kind, sized member, sized peer } (wire/finding.h) */
+    struct view findings;   /* { u8 kind, sized member, sized peer } (wire/health/finding.h) */
     struct view regions;    /* { struct snapshot_region }, one for each other region */
     struct view keyspaces;  /* keyspace_table_encode() */
 };

@@ -4,7 +4,7 @@
 #include "consensus/log_store.h"
 #include "consensus/logs.h"
 #include "consensus/vote_copies.h"
-#include "coordinator/attempts.h"
+#include "coordinator/log/attempts.h"
 #include "links/member_space.h"
 #include "eviction/eviction.h"
 #include "expiry/expiry_announcer.h"

@@ -4,7 +4,7 @@
 
 #include "core/health.h"
 #include "links/symptom.h"
-#include "wire/health_report.h"
+#include "wire/health/health_report.h"
 
 struct client_name {
     char text[HEALTH_DETAIL_BYTES_MAX + 1]; /* may be empty */

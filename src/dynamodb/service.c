@@ -5,7 +5,7 @@
 #include "dynamodb/operations/operations.h"
 #include "dynamodb/throttling.h"
 #include "global/global.h"
-#include "wire/operation_cost.h"
+#include "wire/operations/operation_cost.h"
 
 struct service {
     struct global_tables global;

@@ -9,7 +9,7 @@
 #include "base/figure.h"
 #include "dynamodb/call_costs.h"
 #include "users/dynamodb_rules.h"
-#include "wire/audit_record.h"
+#include "wire/health/audit_record.h"
 
 struct api_call;
 struct rate_limiter;

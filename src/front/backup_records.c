@@ -5,7 +5,7 @@
 #include "front/backup_rhythm.h"
 #include "front/call.h"
 #include "front/shared_settings.h"
-#include "wire/text.h"
+#include "wire/resp/text.h"
 
 #define MADE_RECORD     "last-backup "
 #define ARCHIVED_RECORD "last-archive "

@@ -10,7 +10,7 @@
 
 #include "base/decimal.h"
 #include "core/api.h"
-#include "wire/backup_report.h"
+#include "wire/health/backup_report.h"
 
 #define BACKUP_MAX_AGE_SETTING "backup-max-age"
 /* The default, with which the limit follows from the rhythm. It stands for the word, and is never stored. */

@@ -11,11 +11,11 @@
 #include "front/scripts/scripted.h"
 #include "front/access/secrets.h"
 #include "front/threads.h"
-#include "wire/text.h"
+#include "wire/resp/text.h"
 #include "front/tracking/accesses.h"
 #include "front/access/users.h"
 #include "ring/database.h"
-#include "wire/key_delta.h"
+#include "wire/transactions/key_delta.h"
 #include "wire/limit_errors.h"
 #include "front/key_consistency.h"
 

@@ -4,7 +4,7 @@
 #define GRAMME_FRONT_CALL_H
 
 #include "front/pending.h"
-#include "wire/resp_writer.h"
+#include "wire/resp/resp_writer.h"
 
 struct call {
     struct front *front;

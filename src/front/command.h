@@ -5,7 +5,7 @@
 #define GRAMME_FRONT_COMMAND_H
 
 #include "base/view.h"
-#include "wire/command_info.h"
+#include "wire/resp/command_info.h"
 
 /* A command or subcommand that is known only by its full name, and why it does not run. */
 struct refusal {

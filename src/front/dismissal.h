@@ -6,7 +6,7 @@
 #define GRAMME_FRONT_DISMISSAL_H
 
 #include "base/identity.h"
-#include "wire/publish_message.h"
+#include "wire/events/publish_message.h"
 
 struct front;
 

@@ -16,12 +16,12 @@
 #include "front/driver_requests.h"
 #include "front/explained.h"
 #include "version/token.h"
-#include "wire/audit_record.h"
+#include "wire/health/audit_record.h"
 #include "wire/operation.h"
-#include "wire/ordering.h"
-#include "wire/redis_mode.h"
-#include "wire/script_message.h"
-#include "wire/users_standing.h"
+#include "wire/resp/ordering.h"
+#include "wire/resp/redis_mode.h"
+#include "wire/transactions/script_message.h"
+#include "wire/members/users_standing.h"
 
 struct front;
 struct function_index;
@@ -193,7 +193,7 @@ struct front_call {
     uint8_t *database; /* SELECT changes it, for the rest of the script */
     bool is_of_script; /* it may do what Redis allows scripts, and is told so in Redis' words */
     bool is_read_only;
-    struct view rights; /* of its user (wire/script_message.h) */
+    struct view rights; /* of its user (wire/transactions/script_message.h) */
     struct instant now;
     struct wall_time wall;
 };
@@ -203,7 +203,7 @@ enum reason front_call(struct front *front, struct session *session, const struc
                        struct arena *arena, struct buffer *reply);
 /* Lets a front for such commands answer INFO and CLUSTER as `of_clients` does. */
 void front_describe_node_as(struct front *front, const struct front *of_clients);
-/* The report of one run of a script or batch (wire/script_report.h), in a front for such commands. */
+/* The report of one run of a script or batch (wire/transactions/script_report.h), in a front for such commands. */
 void front_report_begin(struct front *front, enum script_reporting reporting);
 void front_report_log(struct front *front, int level, struct view text);
 /* Inserts the report before the run's reply, which begins at `start`, unless `reply` would exceed `max_bytes`. */

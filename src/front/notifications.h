@@ -3,7 +3,7 @@
 #ifndef GRAMME_FRONT_NOTIFICATIONS_H
 #define GRAMME_FRONT_NOTIFICATIONS_H
 
-#include "wire/event_message.h"
+#include "wire/events/event_message.h"
 #include "wire/operation.h"
 
 struct arena;

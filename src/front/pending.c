@@ -13,7 +13,7 @@
 #include "version/object_codec.h"
 #include "version/shown.h"
 #include "wire/limit_errors.h"
-#include "wire/resp_writer.h"
+#include "wire/resp/resp_writer.h"
 
 /* Who wants several keys may have to wait for others, one after the other. */
 enum { DEADLINES_OF_MANY = 4 };

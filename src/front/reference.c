@@ -2,7 +2,7 @@
 
 #include "base/ensure.h"
 #include "front/command.h"
-#include "wire/text.h"
+#include "wire/resp/text.h"
 
 enum { SECTION_COMMANDS_MAX = 128 };
 

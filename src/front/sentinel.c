@@ -3,7 +3,7 @@
 #include "front/node_names.h"
 #include "front/state.h"
 #include "ring/regions.h"
-#include "wire/text.h"
+#include "wire/resp/text.h"
 
 enum { NAME_BYTES_MAX = 128, ASKED_NAMES_BYTES_MAX = 4096 };
 

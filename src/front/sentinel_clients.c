@@ -3,7 +3,7 @@
 #include "base/hash.h"
 #include "front/node_names.h"
 #include "front/state.h"
-#include "wire/thread_question.h"
+#include "wire/operations/thread_question.h"
 
 struct view sentinel_client_host(struct view address, const char *node_address) {
     const struct view mapped = VIEW("::ffff:");

@@ -28,9 +28,9 @@
 #include "front/usage/usage.h"
 #include "front/scheduling/user_rate.h"
 #include "script/function_table.h"
-#include "wire/client_info.h"
-#include "wire/resp.h"
-#include "wire/wait_message.h"
+#include "wire/resp/client_info.h"
+#include "wire/resp/resp.h"
+#include "wire/operations/wait_message.h"
 
 enum {
     OUTPUT_PAUSE_BYTES = 1024 * 1024, /* unsent output at which a session's further commands wait */

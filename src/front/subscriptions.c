@@ -2,7 +2,7 @@
 #include "front/subscriptions.h"
 
 #include "front/state.h"
-#include "wire/resp_writer.h"
+#include "wire/resp/resp_writer.h"
 
 enum { CHANNELS_PER_SLAB = 256 };
 

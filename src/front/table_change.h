@@ -3,7 +3,7 @@
 #define GRAMME_FRONT_TABLE_CHANGE_H
 
 #include "front/access/audit.h"
-#include "wire/table_id.h"
+#include "wire/members/table_id.h"
 
 #define ERROR_NO_MAJORITY "NOQUORUM a majority of the members is not reachable; nothing was changed"
 

@@ -5,7 +5,7 @@
 
 #include "front/commands/commands.h"
 #include "types/notes.h"
-#include "wire/command_rows.h"
+#include "wire/resp/command_rows.h"
 
 struct command_part {
     const struct command *commands;

@@ -12,7 +12,7 @@
 #include "front/monitoring/monitors.h"
 #include "front/sentinel_clients.h"
 #include "front/usage/sessions.h"
-#include "wire/listing_message.h"
+#include "wire/operations/listing_message.h"
 
 /* ---- asking ---- */
 

@@ -5,7 +5,7 @@
 #define GRAMME_FRONT_THREADS_H
 
 #include "front/access/audit.h"
-#include "wire/thread_question.h"
+#include "wire/operations/thread_question.h"
 
 /* The session came by the port whose clients know one address: what it asks is answered for the whole cluster. The
  * clients of the other port ask every node. */

@@ -172,7 +172,7 @@ static struct view take_range(struct view note, struct doubt *doubt) {
             for (unsigned long prefix = first; prefix <= last; prefix++) {
                 (void)partition_set_add(&doubt->damaged, storage_keys_of((struct partition){(uint16_t)prefix}));
             }
-            /* The log records there have changes of all partitions (wire/vote_record.h). */
+            /* The log records there have changes of all partitions (wire/log/vote_record.h). */
             const uint16_t of_logs = storage_votes_of((struct partition){0}).value;
             doubt->is_total |= first <= of_logs && of_logs <= last;
             return view_slice(note, bytes, note.size - bytes);

@@ -1,7 +1,7 @@
 #include "script/script.h"
 
 #include "script/registration.h"
-#include "wire/resp_writer.h"
+#include "wire/resp/resp_writer.h"
 
 /* The line `#!lua flags=a,b`. Its words may stand in quotes, as those of a command line; none of ours needs them to,
  * and a quoted word is read without them. */

@@ -4,7 +4,7 @@
 #include "base/limits.h"
 #include "script/libraries.h"
 #include "script/machine.h"
-#include "wire/resp_writer.h"
+#include "wire/resp/resp_writer.h"
 
 #include <lauxlib.h>
 

@@ -7,7 +7,7 @@
 #include "script/own_libraries.h"
 #include "script/reply.h"
 #include "script/sandbox.h"
-#include "wire/resp_writer.h"
+#include "wire/resp/resp_writer.h"
 
 #include <stdlib.h>
 

@@ -3,7 +3,7 @@
 #ifndef GRAMME_SERVER_AUDIT_LOG_H
 #define GRAMME_SERVER_AUDIT_LOG_H
 
-#include "wire/audit_record.h"
+#include "wire/health/audit_record.h"
 
 void audit_log(const struct audit_record *record);
 /* This node has admitted another because of `auto-join`. */

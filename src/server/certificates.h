@@ -8,7 +8,7 @@
 #include "base/figure.h"
 #include "server/config.h"
 #include "tls/credentials.h"
-#include "wire/health_report.h"
+#include "wire/health/health_report.h"
 #include "tls/tls.h"
 
 struct certificates;

@@ -3,7 +3,7 @@
 #include "server/clock.h"
 #include "server/lookup.h"
 #include "server/operator_socket.h"
-#include "wire/resp_writer.h"
+#include "wire/resp/resp_writer.h"
 
 #include <errno.h>
 #include <poll.h>

@@ -5,7 +5,7 @@
 #include "base/arena.h"
 #include "base/buffer.h"
 #include "server/client_tls.h"
-#include "wire/resp_reader.h"
+#include "wire/resp/resp_reader.h"
 
 enum { CLIENT_ERROR_SIZE = 512, CLIENT_NAME_SIZE = 96 };
 

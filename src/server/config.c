@@ -13,7 +13,7 @@
 #include "server/config/text_file.h"
 #include "server/control_group.h"
 #include "server/memory.h"
-#include "wire/member_record.h"
+#include "wire/members/member_record.h"
 
 #include <stdio.h>
 #include <stdlib.h>

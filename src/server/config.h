@@ -14,8 +14,8 @@
 #include "ring/keyspace.h"
 #include "ring/ring.h"
 #include "version/token.h"
-#include "wire/ordering.h"
-#include "wire/redis_mode.h"
+#include "wire/resp/ordering.h"
+#include "wire/resp/redis_mode.h"
 
 /* In a data folder: the node may start once without data (server/empty_folder.h). */
 #define CONFIG_NEW_NODE_FILE "new-node"
@@ -203,7 +203,7 @@ void config_list_misspelt_variables(void (*emit)(void *context, struct view sent
 /* Appends to the log the joins that begin the cluster: in the order of their ids, each issued by its member, with
  * Lamport times from 1. All nodes with the same members get the same log. */
 void config_add_members(const struct config *config, struct membership *log);
-/* Appends to a list where they are (wire/member_record.h). */
+/* Appends to a list where they are (wire/members/member_record.h). */
 void config_add_addresses(const struct config *config, struct buffer *list);
 /* The ring of those members. Legal configurations always have one. */
 struct ring *config_ring(const struct config *config);

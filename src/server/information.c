@@ -2,7 +2,7 @@
 
 #include "core/health.h"
 #include "server/clock.h"
-#include "wire/text.h"
+#include "wire/resp/text.h"
 #include "ring/database.h"
 #include "server/backup_format.h"
 #include "server/certificates.h"
@@ -10,7 +10,7 @@
 #include "server/health/self_check.h"
 #include "server/memory.h"
 #include "server/node_leaf.h"
-#include "wire/troubles.h"
+#include "wire/health/troubles.h"
 #include "server/buffer_printf.h"
 #include "rocksdb/rocksdb_leaf.h"
 #include "rocksdb/scrub/scrub.h"

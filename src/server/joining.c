@@ -7,7 +7,7 @@
 #include "server/log.h"
 #include "server/server.h"
 #include "server/service_manager.h"
-#include "wire/finding.h"
+#include "wire/health/finding.h"
 
 #include <stdatomic.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 #include "server/log.h"
 
-#include "wire/finding.h"
+#include "wire/health/finding.h"
 #include "base/hash.h"
 #include "base/time_text.h"
 #include "base/utf8.h"

@@ -77,7 +77,7 @@ struct node {
     _Atomic int64_t cache_room; /* as the first loop last saw it (server/cache_budget.h) */
     struct memory_budget memory_budget;
     _Atomic bool memory_is_short; /* the first loop saw it at its limit */
-    _Atomic uint64_t troubles;    /* wire/troubles.h, as the first loop knows them */
+    _Atomic uint64_t troubles;    /* wire/health/troubles.h, as the first loop knows them */
 };
 
 static inline enum node_phase node_phase(const struct node *node) {

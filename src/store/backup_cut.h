@@ -15,7 +15,7 @@
 #ifndef GRAMME_STORE_BACKUP_CUT_H
 #define GRAMME_STORE_BACKUP_CUT_H
 
-#include "wire/commit_poll.h"
+#include "wire/transactions/commit_poll.h"
 
 enum cut_state { CUT_DRAINING, CUT_SNAPSHOTTING, CUT_CHECKING, CUT_DONE };
 

@@ -6,7 +6,7 @@
 #include "shared/storage.h"
 #include "store/object_buffer.h"
 #include "store/seal.h"
-#include "wire/vote_record.h"
+#include "wire/log/vote_record.h"
 
 struct found_record {
     uint32_t slot;

@@ -1,6 +1,6 @@
 /* At a start, moves the sections of the log records to the ends of their partitions' vote records, and deletes the log
- * records (wire/vote_record.h). Each shard then finds all of a partition's log in one record, however many shards have
- * written the store before. */
+ * records (wire/log/vote_record.h). Each shard then finds all of a partition's log in one record, however many shards
+ * have written the store before. */
 #ifndef GRAMME_STORE_LOG_RECOVERY_H
 #define GRAMME_STORE_LOG_RECOVERY_H
 

@@ -5,7 +5,7 @@
 #include "store/log_recovery.h"
 #include "store/object_buffer.h"
 #include "store/summary_log.h"
-#include "wire/cluster_version_message.h"
+#include "wire/members/cluster_version_message.h"
 
 enum {
     METADATA_FORMAT = 1,

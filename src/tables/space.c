@@ -4,7 +4,7 @@
 #include "items/text.h"
 #include "ring/regional_key.h"
 #include "tables/growth.h"
-#include "wire/space_message.h"
+#include "wire/links/space_message.h"
 
 /* ---- targets and their room ---- */
 

@@ -8,7 +8,7 @@
 #include "tables/rebuild.h"
 #include "version/object_codec.h"
 #include "version/shown.h"
-#include "wire/listing_message.h"
+#include "wire/operations/listing_message.h"
 
 enum { KEYS_PER_PAGE = 1024, TABLES_PER_PAGE = 64 };
 

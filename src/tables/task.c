@@ -3,7 +3,7 @@
 #include "base/fiber.h"
 #include "base/heap.h"
 #include "tables/task_memory.h"
-#include "wire/operation_cost.h"
+#include "wire/operations/operation_cost.h"
 
 /* A stack and an arena serve one task after another, because new ones cost system calls and page faults. */
 struct task_fiber {

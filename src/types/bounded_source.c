@@ -1,7 +1,7 @@
 #include "types/bounded_source.h"
 
 #include "base/pacer.h"
-#include "wire/transfer_message.h"
+#include "wire/transactions/transfer_message.h"
 
 /* The first elements show how large they are. Reading more at once could load far more than the budget. */
 enum { FIRST_READ_ITEMS = 16 };

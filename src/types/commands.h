@@ -6,7 +6,7 @@
 
 #include "types/notes.h"
 #include "types/type_call.h"
-#include "wire/command_rows.h"
+#include "wire/resp/command_rows.h"
 
 /* A command on one key. The columns from `arity` to `note` are those of `struct command`. */
 /* clang-format off */

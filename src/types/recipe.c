@@ -3,8 +3,8 @@
 #include "types/fill.h"
 #include "types/sorted_set.h"
 #include "types/stream_groups.h"
-#include "wire/script_message.h"
-#include "wire/transfer_message.h"
+#include "wire/transactions/script_message.h"
+#include "wire/transactions/transfer_message.h"
 #include "types/sort.h"
 
 /* ---- encoding ---- */

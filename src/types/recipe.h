@@ -21,12 +21,12 @@ struct recipe {
     const struct view *sources; /* stored names */
     size_t source_count;
     uint64_t expires_at_ms;          /* of the new collection; 0: never */
-    struct hybrid_time backdated_to; /* or 0 (wire/restore_message.h) */
+    struct hybrid_time backdated_to; /* or 0 (wire/operations/restore_message.h) */
     const struct view *arguments;    /* COMMAND */
     size_t argument_count;
     int protocol;
     enum value_type element_kind; /* ELEMENTS */
-    struct view elements;         /* a list of wire/transfer_message.h */
+    struct view elements;         /* a list of wire/transactions/transfer_message.h */
 };
 
 void recipe_encode(struct buffer *buffer, const struct recipe *recipe);

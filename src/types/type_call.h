@@ -19,10 +19,10 @@
 #include "base/float_text.h"
 #include "base/rng.h"
 #include "types/collection.h"
-#include "wire/command_info.h"
-#include "wire/key_event.h"
+#include "wire/resp/command_info.h"
+#include "wire/events/key_event.h"
 #include "wire/reason.h"
-#include "wire/resp_writer.h"
+#include "wire/resp/resp_writer.h"
 
 #define TYPE_WRONG "WRONGTYPE Operation against a key holding the wrong kind of value"
 

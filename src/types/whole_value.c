@@ -7,7 +7,7 @@
 #include "version/object_codec.h"
 #include "version/shown.h"
 #include "wire/limit_errors.h"
-#include "wire/transfer_message.h"
+#include "wire/transactions/transfer_message.h"
 
 /* A payload has at least two bytes for each element. It leaves out the position of a list's item, and shortens the id
  * of a stream's entry. */

@@ -11,8 +11,8 @@
 #include "version/proof.h"
 #include "wire/frame.h"
 #include "wire/operation.h"
-#include "wire/release.h"
-#include "wire/table_id.h"
+#include "wire/links/release.h"
+#include "wire/members/table_id.h"
 #include "wire/tagged.h"
 
 /* Nodes of neighbouring releases share a cluster during an upgrade. Each names its oldest and newest protocol version
@@ -49,9 +49,9 @@ enum message_kind {
     MESSAGE_LEAVING = 10,  /* no body: its sender takes no new requests (links/leaving.h) */
     MESSAGE_GROUP = 11,    /* bodies of PUTs, each behind its size in four bytes: they are taken in one step */
     MESSAGE_PROGRESS = 12, /* the sender of an OPERATION should wait for another deadline, or longer */
-    MESSAGE_COMPARE = 13,  /* wire/compare_message.h */
+    MESSAGE_COMPARE = 13,  /* wire/operations/compare_message.h */
     MESSAGE_COMPARED = 14,
-    MESSAGE_PROBE = 20, /* wire/detector_message.h */
+    MESSAGE_PROBE = 20, /* wire/links/detector_message.h */
     MESSAGE_PROBE_ACK = 21,
     MESSAGE_PROBE_ASK = 22,
     MESSAGE_PROBE_NACK = 23,

@@ -4,8 +4,8 @@
 #define GRAMME_WIRE_OPERATION_H
 
 #include "base/codec.h"
-#include "wire/key_event.h"
-#include "wire/key_filter.h"
+#include "wire/events/key_event.h"
+#include "wire/operations/key_filter.h"
 #include "wire/reason.h"
 
 /* These numbers are never sent. operation.c has each kind's traits and its encoding. */
@@ -21,36 +21,36 @@ enum operation_kind {
     OPERATION_PUT,       /* a string or a tombstone */
     OPERATION_SPLICE,    /* writes `value` into the string */
     OPERATION_INCREMENT, /* adds to this actor's counter (version/counter.h) */
-    OPERATION_EDIT,      /* `value` says how to change the string (wire/edit.h) */
+    OPERATION_EDIT,      /* `value` says how to change the string (wire/operations/edit.h) */
     OPERATION_UPDATE,    /* like QUERY, for a command that writes */
     OPERATION_STORE,     /* replaces the key with the outcome of the recipe in `value`; never sent */
     OPERATION_PROGRAM,   /* `value` is a transaction (core/api.h) */
-    OPERATION_LOCK,      /* locks and reads the key for a transaction (coordinator/locks.h) */
+    OPERATION_LOCK,      /* locks and reads the key for a transaction (coordinator/locks/locks.h) */
     OPERATION_UPKEEP,    /* one step of the writes that a collection part owes (orset/write.h) */
-    OPERATION_INSTALL,   /* within a transaction: `value` installs a transfer's tree (wire/transfer_message.h) */
+    OPERATION_INSTALL,   /* within a transaction: `value` installs a transfer's tree */
     OPERATION_EXPIRE,    /* sets the expiry time */
     OPERATION_RESTORE,   /* merges `value`, an encoded object of another cluster */
     OPERATION_MERGE,     /* `value` is the delta of a redo record, and `context` its epoch and perhaps its lock */
     /* `value` is for the front ends of the key's coordinator (core/api.h). The core neither reads nor locks the key. */
     OPERATION_CALL,
-    /* Requests to the one node that `target` names. */
+    /* Requests to the one node that `target` names. wire/transactions/ has the formats of their values. */
     OPERATION_INSPECT,       /* its own record of the key */
-    OPERATION_READ_NODES,    /* `value` asks for tree nodes (coordinator/node_reads.h) */
-    OPERATION_TRANSFER_STEP, /* `value` is a step of a transfer or a renewal of locks (wire/transfer_message.h) */
-    OPERATION_SETTLE,        /* `value` commits or releases locks (wire/group_message.h); `key` is one of their keys */
-    OPERATION_REDO,          /* `value` is a piece of a redo record or its id (wire/redo_message.h) */
-    OPERATION_COMMIT_STEP,   /* `value` prepares, commits or aborts (wire/commit_message.h); `key` as for a SETTLE */
+    OPERATION_READ_NODES,    /* `value` asks for tree nodes (coordinator/locks/node_reads.h) */
+    OPERATION_TRANSFER_STEP, /* `value` is a step of a transfer or a renewal of locks */
+    OPERATION_SETTLE,        /* `value` commits or releases locks; `key` is one of their keys */
+    OPERATION_REDO,          /* `value` is a piece of a redo record or its id (wire/transactions/redo_message.h) */
+    OPERATION_COMMIT_STEP,   /* `value` prepares, commits or aborts; `key` as for a SETTLE */
     /* Requests without a key. */
-    OPERATION_ASK_LEADER, /* `value` is a question to a partition's leader (wire/commit_message.h) */
+    OPERATION_ASK_LEADER, /* `value` is a question to a partition's leader (wire/transactions/commit_message.h) */
     OPERATION_FLUSH,      /* of all databases, or of those that have a bit in the two bytes of `value` */
     OPERATION_KEYSPACES,  /* `value` changes the keyspaces (members/keyspaces.h) */
     OPERATION_MEMBERS,    /* `value` is a question about the members, or a change (admin/operator.h) */
     OPERATION_TABLE,      /* `value` changes a cluster table */
-    OPERATION_WAIT,       /* `value` asks for the remote copies of writes (wire/wait_message.h) */
+    OPERATION_WAIT,       /* `value` asks for the remote copies of writes (wire/operations/wait_message.h) */
     OPERATION_LIST,       /* `value` asks for keys, or asks all threads (queries/census.h) */
-    OPERATION_THREAD,     /* `value` is a question to one shard of this node (wire/thread_question.h) */
-    /* `value` is a series of messages (wire/publish_message.h). The result is their number of subscribers, a u32. It is
-     * never sent to another node. */
+    OPERATION_THREAD,     /* `value` is a question to one shard of this node (wire/operations/thread_question.h) */
+    /* `value` is a series of messages (wire/events/publish_message.h). The result is their number of subscribers, a
+     * u32. It is never sent to another node. */
     OPERATION_PUBLISH,
     OPERATION_KIND_COUNT
 };
@@ -157,8 +157,8 @@ struct operation {
     uint8_t primary_read_quorum;  /* at least so many of the R are replicas; the keyspace may ask for more */
     uint8_t primary_write_quorum; /* likewise of the W */
     bool awaits_all_regions;      /* whatever the keyspace's write-scope is; only in a cluster with regions */
-    bool may_postpone;            /* only in a message: its sender takes a postponement (coordinator/large_reads.h) */
-    uint8_t event;                /* a label for its keyspace events (wire/key_event.h); 0 while they are off */
+    bool may_postpone;            /* only in a message: see coordinator/reads/large_reads.h */
+    uint8_t event;                /* a label for its keyspace events (wire/events/key_event.h); 0 while they are off */
     uint8_t ttl_conditions;
     uint32_t deadline_ms;   /* what is left of it */
     uint32_t stamp_ms;      /* what is left of the time in which a write may get its version; 0: until the deadline */
@@ -168,7 +168,7 @@ struct operation {
     struct view context; /* of a write that is not PLAIN: encoded (version/object_codec.h); empty: it follows nothing */
     struct node_id target;
     /* The id of a client that uses CLIENT TRACKING, or 0. The result then says which versions were read: that of a read
-     * before its context, and that of a program before its reply (wire/tracking_message.h). */
+     * before its context, and that of a program before its reply (wire/events/tracking_message.h). */
     uint64_t client;
     /* A Bloom filter of the parts of a linearizable key, as its sender defines them. A PROGRAM and its LOCKs change
      * only parts whose bits they have, and a QUERY has the bits of the one part that it reads. 0: the whole key. */
@@ -207,7 +207,7 @@ struct operation {
         struct transaction_options transaction;
         struct {
             int64_t age;       /* of the transaction: a smaller one is older */
-            uint32_t lease_ms; /* coordinator/locks.h; 0: none */
+            uint32_t lease_ms; /* coordinator/locks/locks.h; 0: none */
             bool may_wait;     /* for any other transaction, because it holds no lock */
         } lock;
         struct {
@@ -232,7 +232,7 @@ struct operation {
         } merge;
         struct {
             uint32_t cell_bytes;   /* of a collection part's first cells, which come in the result's context */
-            bool wants_leadership; /* instead of the record (wire/leadership.h) */
+            bool wants_leadership; /* instead of the record (wire/log/leadership.h) */
             bool asks_majority;    /* the result is DONE if the node finds none for the partition (routing/sloppy.h) */
         } inspect;
         struct {
@@ -247,7 +247,7 @@ struct operation {
             uint32_t verb; /* of enum redo_verb */
         } redo;
         struct {
-            uint32_t id; /* wire/table_id.h; another node may send any number */
+            uint32_t id; /* wire/members/table_id.h; another node may send any number */
         } table;
         struct {
             uint32_t index;
@@ -280,7 +280,7 @@ struct result {
     /* Of a granted LOCK: each shard that sends it adds its flush timestamps. The transaction's node may have missed a
      * flush, and would otherwise see some keys before it and others after it. */
     bool carries_floors;
-    uint32_t work_us;      /* measured at its coordinator, if it was long (wire/operation_cost.h) */
+    uint32_t work_us;      /* measured at its coordinator, if it was long (wire/operations/operation_cost.h) */
     uint64_t absent_since; /* of a WATCH or a LOCK: a timestamp from replica/absences.h, or 0 */
     /* Of a read: its key has not changed for so long. 0: for longer than any request takes (replica/change_times.h). */
     uint32_t unchanged_us;
@@ -291,13 +291,14 @@ struct result {
     bool is_logged;            /* of an attempt: every further copy would get this result */
     uint64_t horizon;          /* with REASON_STALE_ATTEMPT: the leader takes no attempt up to this number; or 0 */
     uint64_t unconfirmed_term; /* the counter of a term that the receiver must confirm (routing/confirming.h); or 0 */
-    /* Only in a cluster with regions (coordinator/no_ops.h): */
+    /* Only in a cluster with regions (coordinator/regions/no_ops.h): */
     struct key_filter no_ops;
     uint64_t sole_holders; /* the nodes that may have the only copy of what was read, by sole_holder_bit() */
     struct view object;    /* encoded. LIST: the answer. READ, EXPIRE: merged; PUT with a condition or RETURN_OLD: the
                               object before. Empty: absent. EDIT: what it tells */
     struct view context;   /* PUT without PLAIN: the encoded context to give the client */
-    /* An error. Of a slow operation that was DONE or UNCHANGED: where its time went (coordinator/participants.h). */
+    /* An error. Of a slow operation that was DONE or UNCHANGED: where its time went
+     * (coordinator/quorums/participants.h). */
     struct view detail;
 };
 

@@ -1,5 +1,5 @@
-/* Arbitrary bytes as each of the formats of wire/receipt.h. */
-#include "wire/receipt.h"
+/* Arbitrary bytes as each of the formats of wire/log/receipt.h. */
+#include "wire/log/receipt.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,6 +1,6 @@
 /* A health report from another node yields only printable sentences. */
 #include "base/ensure.h"
-#include "wire/health_report.h"
+#include "wire/health/health_report.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     struct reader reader = reader_of(view_of(data, size));

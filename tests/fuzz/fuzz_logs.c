@@ -8,7 +8,7 @@
 #include "store/object_buffer.h"
 #include "store/seal.h"
 #include "upgrade/old_votes.h"
-#include "wire/vote_record.h"
+#include "wire/log/vote_record.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

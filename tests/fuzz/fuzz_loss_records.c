@@ -1,7 +1,7 @@
 /* Arbitrary bytes as an incident record and as the losses of tables. Whatever is accepted survives being stored. */
-#include "wire/incident_record.h"
-#include "wire/region_losses.h"
-#include "wire/table_losses.h"
+#include "wire/health/incident_record.h"
+#include "wire/regions/region_losses.h"
+#include "wire/repair/table_losses.h"
 
 static void check_incident(struct view input) {
     struct incident_record record;

@@ -3,7 +3,7 @@
 #include "orset/read.h"
 #include "orset/write.h"
 #include "orset_store.h"
-#include "wire/node_read_message.h"
+#include "wire/transactions/node_read_message.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,6 +1,6 @@
 /* Arbitrary bytes as a piece of a redo record, its id, or a lock. A piece that decodes must have at least one entry,
  * and must stay the same when its entries and its header are encoded again. */
-#include "wire/redo_message.h"
+#include "wire/transactions/redo_message.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

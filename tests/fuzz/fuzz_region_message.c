@@ -1,8 +1,8 @@
 /* The messages between regions. A body that decodes has only values that its receiver can use, and encoding it gives a
  * body that decodes and encodes to itself. Each input is tried as every kind of message. */
 #include "base/ensure.h"
-#include "wire/region_message.h"
-#include "wire/region_report.h"
+#include "wire/regions/region_message.h"
+#include "wire/regions/region_report.h"
 
 /* Appends the message as a frame, unless the body is malformed. */
 typedef void recode(struct view body, struct buffer *encoded);

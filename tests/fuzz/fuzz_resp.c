@@ -2,9 +2,9 @@
  * the bytes that came. The first byte seeds the cuts. */
 
 #include "base/rng.h"
-#include "wire/resp.h"
-#include "wire/resp_reader.h"
-#include "wire/resp_writer.h"
+#include "wire/resp/resp.h"
+#include "wire/resp/resp_reader.h"
+#include "wire/resp/resp_writer.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -2,7 +2,7 @@
  * nothing to the next. */
 #include "base/ensure.h"
 #include "script/script.h"
-#include "wire/resp_writer.h"
+#include "wire/resp/resp_writer.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

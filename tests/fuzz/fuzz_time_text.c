@@ -2,7 +2,7 @@
  * prints for it. */
 #include "base/ensure.h"
 #include "base/time_text.h"
-#include "wire/backup_report.h"
+#include "wire/health/backup_report.h"
 
 static void check_backup_report(struct view input) {
     struct backup_report report;

@@ -3,8 +3,8 @@
  * also read as a record of staged trees. */
 #include "orset/staged.h"
 #include "orset_store.h"
-#include "wire/staged_record.h"
-#include "wire/transfer_message.h"
+#include "wire/transactions/staged_record.h"
+#include "wire/transactions/transfer_message.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

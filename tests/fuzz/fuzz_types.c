@@ -13,7 +13,7 @@
 #include "version/counter.h"
 #include "version/object_codec.h"
 #include "version/shown.h"
-#include "wire/resp_reader.h"
+#include "wire/resp/resp_reader.h"
 #include "sim/clients/old_elements.h"
 #include "sim/checkers/valid_object.h"
 

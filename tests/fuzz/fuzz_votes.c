@@ -1,10 +1,10 @@
 /* Arbitrary bytes as a ballot, a vote, the sections of an APPEND or an ACK, a step of a commit, a question to a leader,
  * or a report of leadership. The first byte says which. What decodes must stay the same when it is encoded again. */
-#include "wire/append_message.h"
-#include "wire/commit_message.h"
+#include "wire/log/append_message.h"
+#include "wire/transactions/commit_message.h"
 #include "wire/frame.h"
-#include "wire/leadership.h"
-#include "wire/vote_message.h"
+#include "wire/log/leadership.h"
+#include "wire/log/vote_message.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -80,9 +80,8 @@ ROOMS = ["shared", "links", "replica", "members", "admin", "repair", "queues", "
          "consensus", "routing", "queries", "transactions", "eviction", "expiry", "tracking",
          "upgrade"]
 # The coordinator's other headers expose its requests. Only the folders that extend the write path may include them.
-COORDINATOR_PUBLIC = {f"coordinator/{name}.h" for name in ("coordinator", "node_reads",
-                                                           "region_choice", "write_scope", "large_reads",
-                                                           "attempts")}
+COORDINATOR_PUBLIC = {f"coordinator/{name}.h" for name in ("coordinator", "locks/node_reads", "regions/region_choice",
+                                                           "regions/write_scope", "reads/large_reads", "log/attempts")}
 COORDINATOR_FRIENDS = {"coordinator", "routing", "transactions", "eviction", "expiry"}
 COORDINATOR_CHECKER = "sim/checkers/invariants.c"  # only reads them
 CIRCLE_MOST = 6  # modules of one room that know each other, directly or by way of others

@@ -2,7 +2,7 @@
 
 #include "base/numbers.h"
 #include "replica/replica.h"
-#include "wire/eviction_message.h"
+#include "wire/repair/eviction_message.h"
 
 #include <stdio.h>
 #include <stdlib.h>

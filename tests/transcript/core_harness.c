@@ -11,11 +11,11 @@
 #include "replica/sync/missed_writes.h"
 #include "shared/shard_state.h"
 #include "types/collection.h"
-#include "wire/entry_message.h"
-#include "wire/fence_message.h"
-#include "wire/member_record.h"
-#include "wire/membership_message.h"
-#include "wire/vote_record.h"
+#include "wire/members/entry_message.h"
+#include "wire/repair/fence_message.h"
+#include "wire/members/member_record.h"
+#include "wire/members/membership_message.h"
+#include "wire/log/vote_record.h"
 #include "shared/summary.h"
 
 #include <stdio.h>

@@ -20,13 +20,13 @@
 
 #include "node/assembly.h"
 #include "repair/fence.h"
-#include "wire/append_message.h"
-#include "wire/exchange_message.h"
-#include "wire/fence_message.h"
-#include "wire/member_record.h"
+#include "wire/log/append_message.h"
+#include "wire/repair/exchange_message.h"
+#include "wire/repair/fence_message.h"
+#include "wire/members/member_record.h"
 #include "wire/message.h"
-#include "wire/question_message.h"
-#include "wire/vote_message.h"
+#include "wire/members/question_message.h"
+#include "wire/log/vote_message.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 /* What a reply, a transaction and a step may take (shared/budget.h). */
 #include "core_harness.h"
-#include "coordinator/locks.h"
+#include "coordinator/locks/locks.h"
 #include "shared/shard_state.h"
 #include "types/element_cost.h"
 

@@ -2,7 +2,7 @@
 #include "core_harness.h"
 #include "front/scripts/lookup.h"
 #include "wire/message.h"
-#include "wire/share_message.h"
+#include "wire/operations/share_message.h"
 
 #include <stdio.h>
 

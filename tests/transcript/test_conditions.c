@@ -1,5 +1,5 @@
 /* Writes that read first: SET NX, XX, GET, KEEPTTL, DEL, EXPIRE. They hold their key, read at R, and store if what they
- * read lets them (coordinator/batch.h). */
+ * read lets them (coordinator/writes/batch.h). */
 #include "core_harness.h"
 
 static void set_nx_reads_at_r_and_writes(void **state) {

@@ -4,7 +4,7 @@
 #include "links/lane.h"
 #include "orset/part.h"
 #include "shared/shard_state.h"
-#include "wire/catch_up_message.h"
+#include "wire/repair/catch_up_message.h"
 
 enum { FIELDS = 40 };
 

@@ -1,8 +1,8 @@
-/* Writes made of what was there (wire/edit.h), and commands that write several keys one after the other
+/* Writes made of what was there (wire/operations/edit.h), and commands that write several keys one after the other
  * (front/commands/copies.c, msetnx.c). */
 #include "core_harness.h"
 
-#include "wire/edit.h"
+#include "wire/operations/edit.h"
 
 static void a_bit_is_set_where_the_key_is_held(void **state) {
     (void)state;

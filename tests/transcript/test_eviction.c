@@ -5,7 +5,7 @@
 #include "replica/sync/informed.h"
 #include "replica/replica.h"
 #include "shared/shard_state.h"
-#include "wire/eviction_message.h"
+#include "wire/repair/eviction_message.h"
 
 enum { ROOMY = 1 << 20, TWO_KEYS = 2000 /* with values of 600 bytes */ };
 

@@ -8,7 +8,7 @@
 #include "replica/sync/trees.h"
 #include "shared/hash_tree.h"
 #include "shared/shard_state.h"
-#include "wire/exchange_message.h"
+#include "wire/repair/exchange_message.h"
 
 enum { PARTITIONS_OF_ALL = 256 };
 

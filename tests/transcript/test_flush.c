@@ -1,7 +1,7 @@
 /* FLUSHALL: a floor that every member holds before anybody keeps it, and what that makes go (members/flush.h). */
 #include "core_harness.h"
 #include "shared/shard_state.h"
-#include "wire/question_message.h"
+#include "wire/members/question_message.h"
 
 #include <stdio.h>
 

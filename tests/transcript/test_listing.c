@@ -4,7 +4,7 @@
 #include "replica/sync/trees.h"
 #include "queries/listing.h"
 #include "shared/shard_state.h"
-#include "wire/question_message.h"
+#include "wire/members/question_message.h"
 
 #include <stdio.h>
 

@@ -1,12 +1,12 @@
 /* A coordinator locks keys for the transaction of another node, writes them, and ends the locks
- * (coordinator/locks.h, transactions/commit/settle.h). */
+ * (coordinator/locks/locks.h, transactions/commit/settle.h). */
 #include "core_harness.h"
-#include "coordinator/key_lock.h"
+#include "coordinator/locks/key_lock.h"
 
 #include "coordinator/coordinator.h"
 #include "links/lane.h"
 #include "shared/shard_state.h"
-#include "wire/group_message.h"
+#include "wire/transactions/group_message.h"
 
 static struct rig *with_two_keys(struct rig_options options) {
     struct rig *rig = rig_new_sloppy(options);

@@ -2,7 +2,7 @@
 #include "core_harness.h"
 #include "links/progress.h"
 #include "shared/shard_state.h"
-#include "wire/moving_message.h"
+#include "wire/links/moving_message.h"
 
 static struct rig *coordinating_all(void) {
     struct rig *rig = rig_new_sloppy((struct rig_options){0});

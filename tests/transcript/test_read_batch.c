@@ -5,7 +5,7 @@
 #include "members/roster.h"
 #include "replica/replica.h"
 #include "shared/shard_state.h"
-#include "wire/compare_message.h"
+#include "wire/operations/compare_message.h"
 
 static struct rig *rig_with_keys(struct rig_options options) {
     struct rig *rig = rig_new(options);

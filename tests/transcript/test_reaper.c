@@ -7,7 +7,7 @@
 #include "replica/label.h"
 #include "replica/sync/trees.h"
 #include "shared/shard_state.h"
-#include "wire/fence_message.h"
+#include "wire/repair/fence_message.h"
 
 static void everybody_drains(struct rig *rig, uint64_t number) {
     peer_fence(rig, 'B', number, number, 0);

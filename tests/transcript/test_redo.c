@@ -1,5 +1,5 @@
 /* The commit across partitions: the transaction, the keepers of its redo record, and the holders of its locks
- * (transactions/commit/redo.h, replica/redo_log.h, coordinator/merge_write.h). */
+ * (transactions/commit/redo.h, replica/redo_log.h, coordinator/writes/merge_write.h). */
 #include "core_group.h"
 
 #include "links/lane.h"
@@ -8,8 +8,8 @@
 #include "replica/redo_log.h"
 #include "shared/shard_state.h"
 #include "transactions/commit/redo.h"
-#include "wire/catch_up_message.h"
-#include "wire/group_message.h"
+#include "wire/repair/catch_up_message.h"
+#include "wire/transactions/group_message.h"
 
 /* A keeper replays a record that it has had for this long. */
 enum { PATIENCE_MS = 2000 };

@@ -2,7 +2,7 @@
 #include "core_group.h"
 
 #include "links/lane.h"
-#include "wire/region_message.h"
+#include "wire/regions/region_message.h"
 
 static struct group *two_regions(struct region_options options) {
     struct group *group = group_new((struct rig_options){.members = 6, .regions = 2, .region_options = options});

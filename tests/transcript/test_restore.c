@@ -4,7 +4,7 @@
 #include "core_harness.h"
 #include "sim/clients/old_elements.h"
 #include "version/object_codec.h"
-#include "wire/resp_writer.h"
+#include "wire/resp/resp_writer.h"
 
 static void it_is_merged_and_answered_at_w(void **state) {
     (void)state;

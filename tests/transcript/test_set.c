@@ -1,5 +1,6 @@
-/* Every message of a SET and of a GET through a partition's log (consensus/leader.h, coordinator/agreement.h). A is the
- * first replica of the key "k", and so its leader. test_sloppy_set.c has the SET of a partition without a majority. */
+/* Every message of a SET and of a GET through a partition's log (consensus/leader.h, coordinator/log/agreement.h). A is
+ * the first replica of the key "k", and so its leader. test_sloppy_set.c has the SET of a partition without a
+ * majority. */
 #include "core_harness.h"
 
 /* Nothing of the log is hidden, and nothing happens by itself. */

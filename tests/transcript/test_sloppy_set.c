@@ -1,5 +1,5 @@
 /* A plain SET in a partition without a majority: it reads what copies it can, and waits for W nodes (Dynamo, sections
- * 4.4 and 4.5; coordinator/commit.h). */
+ * 4.4 and 4.5; coordinator/quorums/commit.h). */
 #include "core_harness.h"
 #include "links/lane.h"
 

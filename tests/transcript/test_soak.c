@@ -13,7 +13,7 @@
 #include "transactions/commit/settle.h"
 #include "transactions/commit/redo.h"
 #include "transactions/transactions.h"
-#include "wire/commit_message.h"
+#include "wire/transactions/commit_message.h"
 
 #include <stdio.h>
 

@@ -3,7 +3,7 @@
 #include "core_harness.h"
 #include "admin/stage.h"
 #include "shared/shard_state.h"
-#include "wire/stage_message.h"
+#include "wire/members/stage_message.h"
 
 #include <stdio.h>
 

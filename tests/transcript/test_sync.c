@@ -4,7 +4,7 @@
 #include "replica/sync/informed.h"
 #include "replica/replica.h"
 #include "shared/shard_state.h"
-#include "wire/catch_up_message.h"
+#include "wire/repair/catch_up_message.h"
 
 static bool has(struct group *group, char member, const char *key) {
     struct rig *rig = group_rig(group, member);

@@ -1,4 +1,4 @@
-/* Requests that wait for one key and are written as one put (coordinator/batch.h): who goes with whom, what
+/* Requests that wait for one key and are written as one put (coordinator/writes/batch.h): who goes with whom, what
  * each is told, and that all end alike. */
 #include "coordinator/coordinator_state.h"
 #include "coordinator/request.h"

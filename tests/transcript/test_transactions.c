@@ -1,12 +1,12 @@
 /* Transactions: keys are held where they are served, read and written together, and let go
- * (transactions/transactions.h, coordinator/locks.h). */
+ * (transactions/transactions.h, coordinator/locks/locks.h). */
 #include "coordinator/coordinator_state.h"
 #include "core_harness.h"
 
 #include "coordinator/coordinator.h"
 #include "links/lane.h"
 #include "shared/shard_state.h"
-#include "wire/group_message.h"
+#include "wire/transactions/group_message.h"
 
 static struct rig *with_two_keys(struct rig_options options) {
     struct rig *rig = rig_new(options);

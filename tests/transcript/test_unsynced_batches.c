@@ -6,8 +6,8 @@
 #include "repair/filling.h"
 #include "replica/hints/hint_count.h"
 #include "shared/shard_state.h"
-#include "wire/exchange_message.h"
-#include "wire/region_message.h"
+#include "wire/repair/exchange_message.h"
+#include "wire/regions/region_message.h"
 
 static struct rig *with_two_keys(struct rig_options options) {
     struct rig *rig = rig_new_sloppy(options);

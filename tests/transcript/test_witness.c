@@ -4,7 +4,7 @@
 #include "core_harness.h"
 #include "members/witness.h"
 #include "shared/shard_state.h"
-#include "wire/witness_message.h"
+#include "wire/members/witness_message.h"
 
 /* Peer B dials in, or is dialed, once more, and remembers that. */
 static struct rig *rig_remembered_as(struct witnessed remembered) {

@@ -4,7 +4,7 @@
 
 #include "cli/address.h"
 #include "cli/remote/job.h"
-#include "wire/backup_report.h"
+#include "wire/health/backup_report.h"
 
 /* `command` is the one that made the backup, because a backup's user may run no other. `cut_at_ms` is monotonic. A
  * failure is only a warning, because the backup is good anyway. */

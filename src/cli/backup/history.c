@@ -6,7 +6,7 @@
 #include "cli/backup/table_rows.h"
 #include "rocksdb/small_file.h"
 #include "server/backup.h"
-#include "wire/member_record.h"
+#include "wire/members/member_record.h"
 
 #include <stdlib.h>
 

@@ -9,7 +9,7 @@
 #include "server/backup.h"
 #include "server/clock.h"
 #include "server/folder.h"
-#include "wire/resp_writer.h"
+#include "wire/resp/resp_writer.h"
 
 #include <errno.h>
 #include <netinet/tcp.h>

@@ -11,7 +11,7 @@
 #include "server/clock.h"
 #include "server/backup_format.h"
 #include "server/client.h"
-#include "wire/resp_writer.h"
+#include "wire/resp/resp_writer.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -4,7 +4,7 @@
 #include "cli/cluster/troubles.h"
 #include "cli/units.h"
 #include "cli/cluster/picture.h"
-#include "wire/finding.h"
+#include "wire/health/finding.h"
 #include "wire/message.h"
 
 #include <stdio.h>

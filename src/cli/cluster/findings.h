@@ -3,7 +3,7 @@
 #ifndef GRAMME_CLI_CLUSTER_FINDINGS_H
 #define GRAMME_CLI_CLUSTER_FINDINGS_H
 
-#include "wire/finding.h"
+#include "wire/health/finding.h"
 
 #include <jansson.h>
 

@@ -1,8 +1,8 @@
 #include "cli/cluster/troubles.h"
 
 #include "cli/information.h"
-#include "wire/troubles.h"
-#include "wire/users_standing.h"
+#include "wire/health/troubles.h"
+#include "wire/members/users_standing.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -14,7 +14,7 @@ struct trouble_sentence {
 /* Untrusted bytes, with a ? for each that is not printable ASCII or is among `banned`. */
 struct trouble_sentence printable(struct view bytes, const char *banned);
 
-/* Of a name that a node gave (wire/troubles.h), which may be of a later version. */
+/* Of a name that a node gave (wire/health/troubles.h), which may be of a later version. */
 struct trouble_sentence trouble_sentence(const char *name);
 
 /* What to do about an error that says who asks is not known well enough: it begins behind the error, with ": ". Empty

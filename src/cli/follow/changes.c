@@ -3,7 +3,7 @@
 #include "base/codec.h"
 #include "base/heap.h"
 #include "base/limits.h"
-#include "wire/resp_writer.h"
+#include "wire/resp/resp_writer.h"
 
 enum key_state { KEY_CLEAN /* only until it leaves the queue */, KEY_DIRTY, KEY_LOGGED };
 

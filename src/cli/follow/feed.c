@@ -5,7 +5,7 @@
 #include "cli/follow/effects.h"
 #include "rdb/file_reader.h"
 #include "server/clock.h"
-#include "wire/resp_writer.h"
+#include "wire/resp/resp_writer.h"
 
 #include <stdio.h>
 

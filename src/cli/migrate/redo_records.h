@@ -5,7 +5,7 @@
 #define GRAMME_CLI_MIGRATE_REDO_RECORDS_H
 
 #include "cli/migrate/folders.h"
-#include "wire/redo_message.h"
+#include "wire/transactions/redo_message.h"
 
 struct stored_piece;
 

@@ -3,7 +3,7 @@
 #include "base/decimal.h"
 #include "cli/remote/reply.h"
 #include "types/stream_id.h"
-#include "wire/resp_writer.h"
+#include "wire/resp/resp_writer.h"
 
 void pipeline_clear(struct pipeline *pipeline) {
     buffer_clear(&pipeline->commands);

@@ -5,7 +5,7 @@
 
 #include "base/buffer.h"
 #include "rdb/visitor.h"
-#include "wire/resp_reader.h"
+#include "wire/resp/resp_reader.h"
 
 enum request_kind {
     REQUEST_READ,

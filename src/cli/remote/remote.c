@@ -3,7 +3,7 @@
 #include "cli/remote/topology.h"
 #include "cli/cluster/troubles.h"
 #include "ring/slot.h"
-#include "wire/resp_writer.h"
+#include "wire/resp/resp_writer.h"
 
 #include <stdio.h>
 

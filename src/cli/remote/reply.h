@@ -2,7 +2,7 @@
 #ifndef GRAMME_CLI_REMOTE_REPLY_H
 #define GRAMME_CLI_REMOTE_REPLY_H
 
-#include "wire/resp_reader.h"
+#include "wire/resp/resp_reader.h"
 
 extern const struct resp_reply reply_null;
 

@@ -2,7 +2,7 @@
 
 #include "cli/remote/remote.h"
 #include "server/clock.h"
-#include "wire/commit_poll.h"
+#include "wire/transactions/commit_poll.h"
 
 enum { POLL_DELAY_MS = 50 };
 

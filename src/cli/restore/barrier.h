@@ -5,7 +5,7 @@
 
 #include "cli/restore/run.h"
 
-/* Returns false and adds a note if the user may not send commit polls (wire/commit_poll.h). */
+/* Returns false and adds a note if the user may not send commit polls (wire/transactions/commit_poll.h). */
 bool barrier_is_permitted(struct restore_run *run);
 /* Waits until every write that was acknowledged before the call has reached this region's reachable replicas. Returns
  * false and fails the job if that cannot be confirmed in time. */

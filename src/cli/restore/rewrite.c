@@ -17,8 +17,8 @@
 #include "types/stream_groups.h"
 #include "version/object_codec.h"
 #include "version/shown.h"
-#include "wire/restore_message.h"
-#include "wire/transfer_message.h"
+#include "wire/operations/restore_message.h"
+#include "wire/transactions/transfer_message.h"
 
 enum { BATCH_KEYS = 512, BATCH_VALUES = 8192, BATCH_BYTES = 2 * 1024 * 1024 };
 

@@ -5,7 +5,7 @@
 #include "cli/remote/reply.h"
 #include "cli/cluster/troubles.h"
 #include "server/clock.h"
-#include "wire/resp_writer.h"
+#include "wire/resp/resp_writer.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -14,7 +14,7 @@ enum { RESTORE_WHY_SIZE = 256 };
 
 struct restore_request {
     struct partition partition; /* in the backup */
-    bool is_checked;            /* wire/restore_message.h */
+    bool is_checked;            /* wire/operations/restore_message.h */
     struct view key;
     struct view object;
 };

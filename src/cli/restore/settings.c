@@ -11,7 +11,7 @@
 #include "ring/keyspace_name.h"
 #include "script/function_table.h"
 #include "users/table.h"
-#include "wire/table_message.h"
+#include "wire/members/table_message.h"
 
 #include <stdio.h>
 #include <uv.h>

@@ -6,7 +6,7 @@
 #include "server/clock.h"
 #include "version/object_codec.h"
 #include "version/shown.h"
-#include "wire/restore_message.h"
+#include "wire/operations/restore_message.h"
 
 #include <inttypes.h>
 #include <stdio.h>

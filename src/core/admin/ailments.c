@@ -4,7 +4,7 @@
 #include "members/advance.h"
 #include "members/member_records.h"
 #include "shared/shard_state.h"
-#include "wire/troubles.h"
+#include "wire/health/troubles.h"
 
 /* A member that has just restarted has not checked itself yet, and the record of its previous process proves nothing.
  */

@@ -2,7 +2,7 @@
 
 #include "admin/backup_age.h"
 #include "members/majorities.h"
-#include "wire/text.h"
+#include "wire/resp/text.h"
 #include "links/addresses.h"
 #include "links/detection.h"
 #include "members/data_loss.h"

@@ -6,7 +6,7 @@
 #include "members/data_loss.h"
 #include "members/roster.h"
 #include "shared/shard_state.h"
-#include "wire/removal_message.h"
+#include "wire/members/removal_message.h"
 
 enum { RECORD_FORMAT = 1 };
 

@@ -17,7 +17,7 @@
 #define GRAMME_CORE_ADMIN_OPERATOR_H
 
 #include "shared/origin.h"
-#include "wire/members_message.h"
+#include "wire/members/members_message.h"
 
 struct shard;
 

@@ -14,7 +14,7 @@
 #include "admin/operator.h"
 #include "shared/origin.h"
 #include "version/clock.h"
-#include "wire/stage_message.h"
+#include "wire/members/stage_message.h"
 
 enum {
     STAGE_CHANGES_MOST = 64,

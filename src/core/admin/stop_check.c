@@ -4,7 +4,7 @@
 #include "base/numbers.h"
 #include "links/addresses.h"
 #include "shared/shard_state.h"
-#include "wire/text.h"
+#include "wire/resp/text.h"
 
 /* Each duty is the set of the ailments that prevent it. */
 enum duty {

@@ -14,9 +14,9 @@
 #include "version/fold.h"
 #include "version/object_codec.h"
 #include "version/shown.h"
-#include "wire/edit.h"
+#include "wire/operations/edit.h"
 #include "wire/limit_errors.h"
-#include "wire/restore_message.h"
+#include "wire/operations/restore_message.h"
 
 #include <stdckdint.h>
 

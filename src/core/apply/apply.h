@@ -66,7 +66,7 @@ struct effect {
         struct object restored;
     };
     struct update restored_part;
-    struct hybrid_time backdated_to; /* of elements, or 0 (wire/restore_message.h) */
+    struct hybrid_time backdated_to; /* of elements, or 0 (wire/operations/restore_message.h) */
 
     struct orset *view;       /* of the object's part, if evaluating opened one */
     bool replaces_all;        /* a value also replaces the part's elements */

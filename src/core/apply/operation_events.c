@@ -1,6 +1,6 @@
 #include "apply/operation_events.h"
 
-#include "wire/edit.h"
+#include "wire/operations/edit.h"
 
 static bool has(const struct operation *operation, uint32_t flags) {
     return (operation->flags & flags) != 0;

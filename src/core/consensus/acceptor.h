@@ -13,7 +13,7 @@
 #include "consensus/log.h"
 #include "shared/alarm.h"
 #include "shared/origin.h"
-#include "wire/append_message.h"
+#include "wire/log/append_message.h"
 
 enum acceptor_state { ACCEPTOR_UNUSED, ACCEPTOR_WANTED, ACCEPTOR_LOADING, ACCEPTOR_READY };
 

@@ -2,7 +2,7 @@
 
 #include "consensus/terms.h"
 #include "shared/shard_state.h"
-#include "wire/leadership.h"
+#include "wire/log/leadership.h"
 
 void leadership_report(struct shard *shard, struct partition partition, const struct origin *origin) {
     const struct acceptor *acceptor = acceptor_of(shard, partition);

@@ -1,4 +1,4 @@
-/* Reports this replica's part in leading a partition (wire/leadership.h). It starts no election. */
+/* Reports this replica's part in leading a partition (wire/log/leadership.h). It starts no election. */
 #ifndef GRAMME_CORE_CONSENSUS_LEADERSHIP_REPORT_H
 #define GRAMME_CORE_CONSENSUS_LEADERSHIP_REPORT_H
 

@@ -1,6 +1,6 @@
 /* One replica's log of a partition: the writes that the stores may still lack, the prepared entries of transactions,
  * and the receipts of recent requests (log_receipts.h). It is a state machine. The leader and its followers apply the
- * same changes (wire/log_format.h) in the same order, and each change raises the index by one.
+ * same changes (wire/log/log_format.h) in the same order, and each change raises the index by one.
  *
  *     LOG_WRITE ----------------------------> an entry --committed--> merged --a majority has merged it--> retired
  *                                                ^

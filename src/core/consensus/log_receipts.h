@@ -14,7 +14,7 @@
 #include "base/blobs.h"
 #include "base/list.h"
 #include "base/map.h"
-#include "wire/log_format.h"
+#include "wire/log/log_format.h"
 
 /* What all logs of a shard share. */
 struct log_memory {

@@ -5,7 +5,7 @@
 #include "replica/replica.h"
 #include "shared/shard_state.h"
 #include "upgrade/old_votes.h"
-#include "wire/vote_record.h"
+#include "wire/log/vote_record.h"
 
 enum { LOADS_MAX = 64, KEPT_BUFFER_BYTES = 256 * 1024 };
 /* See checkpoint_is_due(). */

@@ -1,4 +1,4 @@
-/* Stores the promises and logs of a shard's partitions (acceptor.h). wire/vote_record.h has the formats.
+/* Stores the promises and logs of a shard's partitions (acceptor.h). wire/log/vote_record.h has the formats.
  *
  * The changes of a turn, for all partitions, are one *log record*, and so cost one write and one fsync. A *checkpoint*
  * stores each changed log in its partition's *vote record*. The log records are then outdated, and their names are

@@ -5,7 +5,7 @@
 #ifndef GRAMME_CORE_CONSENSUS_LOOKAHEAD_H
 #define GRAMME_CORE_CONSENSUS_LOOKAHEAD_H
 
-#include "wire/append_message.h"
+#include "wire/log/append_message.h"
 
 struct shard;
 

@@ -1,12 +1,13 @@
-/* Packs the sections of many partitions into one APPEND or ACK for each peer shard (wire/append_message.h). A stream
- * keeps nothing beyond streams_flush(), and may drop a message: positions are cumulative, and a follower reports a gap.
+/* Packs the sections of many partitions into one APPEND or ACK for each peer shard (wire/log/append_message.h). A
+ * stream keeps nothing beyond streams_flush(), and may drop a message: positions are cumulative, and a follower reports
+ * a gap.
  *
  * A message without an urgent section may wait a moment for other output to the same peer (links/lane.h). */
 #ifndef GRAMME_CORE_CONSENSUS_STREAM_H
 #define GRAMME_CORE_CONSENSUS_STREAM_H
 
 #include "ring/ring.h"
-#include "wire/append_message.h"
+#include "wire/log/append_message.h"
 
 struct shard;
 

@@ -19,7 +19,7 @@
 #include "consensus/voters.h"
 #include "shared/waiter.h"
 #include "shared/storage.h"
-#include "wire/vote_message.h"
+#include "wire/log/vote_message.h"
 
 enum leader_role {
     LEADER_FOLLOWS,
@@ -116,7 +116,7 @@ struct leader {
     struct member_index successor;
 };
 
-/* The module that turns requests into entries (coordinator/agreement.h). */
+/* The module that turns requests into entries (coordinator/log/agreement.h). */
 struct leader_host {
     /* Merges a committed write into this replica's copy. Returns FOUND, PENDING if the caller must park on the key and
      * call again, or ERROR. */

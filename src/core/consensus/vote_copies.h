@@ -10,7 +10,7 @@
 
 #include "consensus/acceptor.h"
 #include "ring/ring.h"
-#include "wire/vote_message.h"
+#include "wire/log/vote_message.h"
 
 struct partition_copies {
     uint64_t id;    /* of its ballots; an answer with another id is from before the last loss */

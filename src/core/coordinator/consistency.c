@@ -3,7 +3,7 @@
 #include "consensus/open_logs.h"
 #include "consensus/leader.h"
 #include "consensus/terms.h"
-#include "coordinator/quorum.h"
+#include "coordinator/quorums/quorum.h"
 #include "shared/leader_region.h"
 #include "shared/shard_state.h"
 

@@ -1,18 +1,18 @@
 /* The coordinator runs operations on the keys of this shard (Dynamo, sections 4.4 to 4.6). Operations reach it through
  * router.h, and everything else through this header. To learn how it works, read the other headers in this order:
  *
- *     request.h        a request's states and invariants
- *     read.h           collects R copies
- *     apply.h          what an operation does to an object
- *     batch.h          applies the requests for one key to one draft
- *     versioning.h     assigns dots and timestamps
- *     agreement.h      puts the draft into the log
- *     commit.h         stores a sloppy draft on W nodes
- *     quorum.h         counts the answers
- *     key_lock.h       the order of requests for one key
- *     key_queues.h     how long they wait for each other
- *     timeouts.h       what happens at a deadline
- *     locks.h          keys that are locked for a transaction */
+ *     request.h                 a request's states and invariants
+ *     reads/read.h              collects R copies
+ *     apply/apply.h             what an operation does to an object
+ *     writes/batch.h            applies the requests for one key to one draft
+ *     writes/versioning.h       assigns dots and timestamps
+ *     log/agreement.h           puts the draft into the log
+ *     quorums/commit.h          stores a sloppy draft on W nodes
+ *     quorums/quorum.h          counts the answers
+ *     locks/key_lock.h          the order of requests for one key
+ *     locks/locks.h             keys that are locked for a transaction
+ *     deadlines/key_queues.h    how long requests wait for each other
+ *     deadlines/timeouts.h      what happens at a deadline */
 #ifndef GRAMME_CORE_COORDINATOR_COORDINATOR_H
 #define GRAMME_CORE_COORDINATOR_COORDINATOR_H
 

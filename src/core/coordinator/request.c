@@ -1,7 +1,7 @@
 #include "coordinator/request.h"
 
 #include "consensus/expiry_time.h"
-#include "coordinator/attempts.h"
+#include "coordinator/log/attempts.h"
 #include "links/progress.h"
 #include "replica/cache/cache_usage.h"
 #include "replica/label.h"

@@ -29,8 +29,8 @@
 #include "apply/apply.h"
 #include "consensus/leader.h"
 #include "coordinator/coordinator_state.h"
-#include "coordinator/quorum.h"
-#include "coordinator/write_scope.h"
+#include "coordinator/quorums/quorum.h"
+#include "coordinator/regions/write_scope.h"
 #include "replica/replica.h"
 #include "shared/shard_state.h"
 

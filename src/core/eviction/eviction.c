@@ -1,11 +1,11 @@
 #include "eviction/eviction.h"
 
-#include "coordinator/key_lock.h"
+#include "coordinator/locks/key_lock.h"
 #include "routing/router.h"
 #include "regions/shipping_types.h"
 #include "replica/cache/cache_usage.h"
 #include "replica/cache/horizons.h"
-#include "wire/eviction_message.h"
+#include "wire/repair/eviction_message.h"
 
 enum { VICTIMS_PER_STEP = 512, PENDING_MAX = 256, BUSY_VICTIMS_MAX = 16 };
 

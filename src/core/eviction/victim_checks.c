@@ -1,7 +1,7 @@
 #include "eviction/victim_checks.h"
 
 #include "eviction/eviction.h"
-#include "coordinator/region_choice.h"
+#include "coordinator/regions/region_choice.h"
 #include "routing/relay.h"
 #include "routing/router.h"
 #include "coordinator/router_choice.h"

@@ -2,7 +2,7 @@
 
 #include "base/heap.h"
 #include "base/mutant.h"
-#include "coordinator/key_lock.h"
+#include "coordinator/locks/key_lock.h"
 #include "routing/read_batch.h"
 #include "routing/router.h"
 #include "links/notifications.h"

@@ -8,7 +8,7 @@
 
 #include "base/pool.h"
 #include "ring/ring.h"
-#include "wire/member_record.h"
+#include "wire/members/member_record.h"
 
 struct shard;
 

@@ -30,7 +30,7 @@
 
 #include "base/rng.h"
 #include "ring/ring.h"
-#include "wire/detector_message.h"
+#include "wire/links/detector_message.h"
 
 enum {
     DETECTOR_PERIOD_MS = 1000,  /* nothing heard for so long: probe */

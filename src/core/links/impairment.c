@@ -5,7 +5,7 @@
 #include "links/lane.h"
 #include "links/progress.h"
 #include "shared/shard_state.h"
-#include "wire/impaired_message.h"
+#include "wire/links/impaired_message.h"
 
 enum {
     HISTORY_S = 10,

@@ -7,7 +7,7 @@
 #include "links/path.h"
 #include "links/tunnel.h"
 #include "shared/shard_state.h"
-#include "wire/unheard_message.h"
+#include "wire/links/unheard_message.h"
 
 /* Heartbeats in which a pause is forgotten, but for a third of it: thirteen seconds. */
 enum { PAUSE_FADES = 128 };

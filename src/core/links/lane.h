@@ -35,7 +35,7 @@
 #include "shared/origin.h"
 #include "wire/frame.h"
 #include "wire/message.h"
-#include "wire/space_message.h"
+#include "wire/links/space_message.h"
 
 enum {
     HEARTBEAT_MS = 100,   /* a watched link (keepalive.h) is pinged when it was quiet for so long */

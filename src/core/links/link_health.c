@@ -1,6 +1,6 @@
 #include "links/link_health.h"
 
-#include "wire/text.h"
+#include "wire/resp/text.h"
 #include "links/addresses.h"
 #include "links/detection.h"
 #include "links/impairment.h"

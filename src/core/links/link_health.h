@@ -3,7 +3,7 @@
 #ifndef GRAMME_CORE_LINKS_LINK_HEALTH_H
 #define GRAMME_CORE_LINKS_LINK_HEALTH_H
 
-#include "wire/health_report.h"
+#include "wire/health/health_report.h"
 
 struct shard;
 

@@ -5,7 +5,7 @@
 
 #include "base/figure.h"
 #include "shared/origin.h"
-#include "wire/event_message.h"
+#include "wire/events/event_message.h"
 
 struct shard;
 

@@ -30,7 +30,7 @@
 #define GRAMME_CORE_LINKS_PATH_H
 
 #include "links/lane.h"
-#include "wire/tunnel_message.h"
+#include "wire/links/tunnel_message.h"
 
 enum { PATH_HOLD_MS_MIN = 1000, PATH_HOLD_MS_MAX = 16000 };
 

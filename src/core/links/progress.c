@@ -3,7 +3,7 @@
 #include "base/numbers.h"
 #include "links/lane.h"
 #include "shared/shard_state.h"
-#include "wire/moving_message.h"
+#include "wire/links/moving_message.h"
 
 void progress_answer_owed(struct shard *shard) {
     struct progress *progress = shard->progress;

@@ -5,7 +5,7 @@
 #include "links/lane.h"
 #include "links/room_queue.h"
 #include "shared/shard_state.h"
-#include "wire/room_message.h"
+#include "wire/links/room_message.h"
 
 enum {
     /* The request, the log entry, two messages to replicas, and the log record in the store, in its batch and in the

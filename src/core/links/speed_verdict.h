@@ -6,8 +6,8 @@
 #define GRAMME_CORE_LINKS_SPEED_VERDICT_H
 
 #include "base/identity.h"
-#include "wire/impaired_message.h"
-#include "wire/speed_message.h"
+#include "wire/links/impaired_message.h"
+#include "wire/links/speed_message.h"
 
 enum { SPEED_WINDOW_MS = 500, SPEED_FACTOR = 3 };
 

@@ -28,7 +28,7 @@
 #define GRAMME_CORE_LINKS_TUNNEL_H
 
 #include "links/lane.h"
-#include "wire/tunnel_message.h"
+#include "wire/links/tunnel_message.h"
 
 enum { TUNNEL_WINDOW_BYTES = 256 * 1024, TUNNEL_BULK_WINDOW_BYTES = 2 * 1024 * 1024 };
 

@@ -20,7 +20,7 @@
 
 #include "ring/keyspace.h"
 #include "shared/member_set.h"
-#include "wire/question_message.h"
+#include "wire/members/question_message.h"
 
 struct shard;
 

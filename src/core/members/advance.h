@@ -9,7 +9,7 @@
 
 #include "base/limits.h"
 #include "ring/ring.h"
-#include "wire/membership_message.h"
+#include "wire/members/membership_message.h"
 
 struct shard;
 struct source;

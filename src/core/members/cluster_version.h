@@ -19,7 +19,7 @@
 
 #include "base/figure.h"
 #include "members/everyone.h"
-#include "wire/cluster_version_message.h"
+#include "wire/members/cluster_version_message.h"
 
 struct link;
 

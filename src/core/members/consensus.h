@@ -35,7 +35,7 @@
 #include "base/blobs.h"
 #include "base/rng.h"
 #include "shared/member_set.h"
-#include "wire/consensus_message.h"
+#include "wire/members/consensus_message.h"
 
 enum {
     CONSENSUS_TRY_MS = 400,  /* for the answers of a majority: a round trip and a write; doubles with each try */

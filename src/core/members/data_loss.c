@@ -5,7 +5,7 @@
 #include "members/advance.h"
 #include "members/member_records.h"
 #include "shared/shard_state.h"
-#include "wire/recovery_message.h"
+#include "wire/repair/recovery_message.h"
 
 /* Format 1 of the stored record is the first report alone, without a number. Each later format appends its number and
  * its fields. The fields of format 3 take the rest of the record, so they come last. */

@@ -13,17 +13,17 @@
  * (repair/majority_watch.h). One acknowledgement covers both.
  *
  * The nodes likewise share which partitions have lost a majority in the home region of the DynamoDB tables, and when
- * (wire/table_losses.h). A loss that was stored without its partitions affects all tables.
+ * (wire/repair/table_losses.h). A loss that was stored without its partitions affects all tables.
  *
- * They also share when each region last lost a majority, which concerns its regional keys (wire/region_losses.h). A
- * wiped region cannot know whether it had any, so every such loss is recorded. It opens the second report only if some
- * node remembers that the region has had regional keys. */
+ * They also share when each region last lost a majority, which concerns its regional keys
+ * (wire/regions/region_losses.h). A wiped region cannot know whether it had any, so every such loss is recorded. It
+ * opens the second report only if some node remembers that the region has had regional keys. */
 #ifndef GRAMME_CORE_MEMBERS_DATA_LOSS_H
 #define GRAMME_CORE_MEMBERS_DATA_LOSS_H
 
 #include "base/limits.h"
 #include "ring/regions.h"
-#include "wire/member_record.h"
+#include "wire/members/member_record.h"
 
 struct shard;
 

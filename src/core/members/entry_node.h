@@ -12,7 +12,7 @@
 #define GRAMME_CORE_MEMBERS_ENTRY_NODE_H
 
 #include "core/api.h"
-#include "wire/entry_message.h"
+#include "wire/members/entry_message.h"
 
 struct source;
 

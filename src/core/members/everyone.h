@@ -18,7 +18,7 @@
 #include "shared/alarm.h"
 #include "shared/origin.h"
 #include "version/clock.h"
-#include "wire/question_message.h"
+#include "wire/members/question_message.h"
 
 /* In place of an answer's time. */
 #define EVERYONE_OBJECTION ((struct hybrid_time){UINT64_MAX})

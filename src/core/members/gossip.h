@@ -34,7 +34,7 @@
 #include "base/map.h"
 #include "base/rng.h"
 #include "shared/member_set.h"
-#include "wire/gossip_message.h"
+#include "wire/members/gossip_message.h"
 
 enum {
     GOSSIP_ROUND_MS = 1000,

@@ -22,7 +22,7 @@
 
 #include "base/figure.h"
 #include "members/gossip.h"
-#include "wire/member_record.h"
+#include "wire/members/member_record.h"
 
 struct shard;
 struct source;

@@ -5,7 +5,7 @@
 
 #include "base/figure.h"
 #include "base/rate_limiter.h"
-#include "wire/demand_message.h"
+#include "wire/members/demand_message.h"
 
 struct shard;
 struct source;

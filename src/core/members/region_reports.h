@@ -11,7 +11,7 @@
 #define GRAMME_CORE_MEMBERS_REGION_REPORTS_H
 
 #include "ring/regions.h"
-#include "wire/region_report.h"
+#include "wire/regions/region_report.h"
 
 struct shard;
 struct source;

@@ -46,7 +46,7 @@ void roster_beat(struct shard *shard);
 
 /* What a first shard wrote down: the version at which its node held nothing that it was not to hold, the shape of the
  * cluster, which never changes, the addresses that members told last, where they are not the log's (a list, see
- * wire/member_record.h, borrowed), and the log. False: malformed, or of no member. */
+ * wire/members/member_record.h, borrowed), and the log. False: malformed, or of no member. */
 struct roster_kept {
     uint64_t cleaned;
     struct ring_options shape;

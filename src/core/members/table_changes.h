@@ -23,7 +23,7 @@
 
 #include "members/paxos_host.h"
 #include "shared/origin.h"
-#include "wire/table_message.h"
+#include "wire/members/table_message.h"
 
 struct cluster_table;
 

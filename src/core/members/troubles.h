@@ -6,7 +6,7 @@
 #define GRAMME_CORE_MEMBERS_TROUBLES_H
 
 #include "ring/ring.h"
-#include "wire/troubles.h"
+#include "wire/health/troubles.h"
 
 struct shard;
 

@@ -22,7 +22,7 @@
 #include "base/figure.h"
 #include "base/rate_limiter.h"
 #include "members/cluster_table.h"
-#include "wire/users_standing.h"
+#include "wire/members/users_standing.h"
 
 enum { USERS_PATIENCE_MS = 10000 };
 

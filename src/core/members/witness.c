@@ -3,7 +3,7 @@
 #include "base/mutant.h"
 #include "links/lane.h"
 #include "shared/shard_state.h"
-#include "wire/witness_message.h"
+#include "wire/members/witness_message.h"
 
 /* A list: each member's id, and what is known of its store. */
 static void take_up(struct shard *shard, struct view written) {

@@ -1,10 +1,10 @@
 #include "queries/census.h"
 
 #include "base/mutant.h"
-#include "coordinator/region_choice.h"
+#include "coordinator/regions/region_choice.h"
 #include "queries/barriers.h"
 #include "routing/router.h"
-#include "wire/thread_question.h"
+#include "wire/operations/thread_question.h"
 #include "links/gateway.h"
 #include "links/impairment.h"
 #include "links/lane.h"

@@ -1,6 +1,6 @@
 #include "queries/commit_polls.h"
 
-#include "coordinator/region_choice.h"
+#include "coordinator/regions/region_choice.h"
 #include "links/lane.h"
 #include "regions/shipping.h"
 #include "replica/hints/hint_count.h"

@@ -1,8 +1,9 @@
-/* Answers a commit poll (wire/commit_poll.h) and sums up the answers. census.h carries it to the shards. */
+/* Answers a commit poll (wire/transactions/commit_poll.h) and sums up the answers. census.h carries it to the
+ * shards. */
 #ifndef GRAMME_CORE_QUERIES_COMMIT_POLLS_H
 #define GRAMME_CORE_QUERIES_COMMIT_POLLS_H
 
-#include "wire/commit_poll.h"
+#include "wire/transactions/commit_poll.h"
 
 struct shard;
 

@@ -9,7 +9,7 @@
 #include "base/map.h"
 #include "base/pool.h"
 #include "shared/origin.h"
-#include "wire/publish_message.h"
+#include "wire/events/publish_message.h"
 
 /* How far this node has got in a member's feed. */
 struct feed_cursor {

@@ -15,7 +15,7 @@
 #include "base/list.h"
 #include "base/pool.h"
 #include "ring/regions.h"
-#include "wire/publish_message.h"
+#include "wire/events/publish_message.h"
 
 struct shard;
 

@@ -26,8 +26,8 @@
 #include "base/list.h"
 #include "base/pool.h"
 #include "shared/origin.h"
-#include "wire/listing_message.h"
-#include "wire/share_message.h"
+#include "wire/operations/listing_message.h"
+#include "wire/operations/share_message.h"
 
 struct shard;
 

@@ -57,7 +57,7 @@ void publish_begin(struct shard *shard, const struct operation *operation, const
 void publish_peer_lost(struct shard *shard, struct member_index member);
 void publish_tick(struct shard *shard);
 
-/* The messages of wire/publish_message.h. */
+/* The messages of wire/events/publish_message.h. */
 void publish_on_remote(struct shard *shard, const struct source *source, struct view body);
 void publish_on_sequencing(struct shard *shard, const struct source *source, struct view body);
 void publish_on_publication(struct shard *shard, const struct source *source, struct view body);

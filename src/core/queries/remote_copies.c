@@ -1,11 +1,11 @@
 #include "queries/remote_copies.h"
 
 #include "base/mutant.h"
-#include "coordinator/region_choice.h"
-#include "wire/thread_question.h"
+#include "coordinator/regions/region_choice.h"
+#include "wire/operations/thread_question.h"
 #include "queries/census.h"
 #include "regions/shipping.h"
-#include "wire/wait_message.h"
+#include "wire/operations/wait_message.h"
 
 /* A client that has waited long is polled for less often. */
 enum { POLL_MS_MIN = 5, POLL_MS_MAX = 100, WAITED_DIVISOR = 8 };

@@ -36,7 +36,7 @@ void remote_copies_init(struct shard *shard);
 void remote_copies_release(struct shard *shard);
 /* The shard's ring has replaced `before`. */
 void remote_copies_adopt(struct shard *shard, const struct ring *before);
-/* Serves an OPERATION_WAIT (wire/wait_message.h). */
+/* Serves an OPERATION_WAIT (wire/operations/wait_message.h). */
 void remote_copies_await(struct shard *shard, const struct operation *operation, const struct origin *origin);
 
 #endif

@@ -10,7 +10,7 @@
 #define GRAMME_CORE_REGIONS_REFILL_SOURCE_H
 
 #include "base/limits.h"
-#include "wire/recovery_message.h"
+#include "wire/repair/recovery_message.h"
 
 struct destination;
 struct shard;

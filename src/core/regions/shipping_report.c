@@ -1,7 +1,7 @@
 #include "regions/shipping_report.h"
 
 #include "regions/shipping_state.h"
-#include "wire/wait_message.h"
+#include "wire/operations/wait_message.h"
 
 enum { RECOUNT_PERIOD_MS = 3000 };
 

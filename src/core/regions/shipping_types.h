@@ -3,7 +3,7 @@
 #define GRAMME_CORE_REGIONS_SHIPPING_TYPES_H
 
 #include "shared/shard_state.h"
-#include "wire/region_message.h"
+#include "wire/regions/region_message.h"
 
 /* False in a cluster that has never had a second region. The functions of shipping.h may be called regardless. */
 static inline bool shipping_is_on(const struct shard *shard) {

@@ -12,7 +12,7 @@
 #include "base/map.h"
 #include "replica/parking.h"
 #include "ring/regions.h"
-#include "wire/fence_message.h"
+#include "wire/repair/fence_message.h"
 
 enum {
     CANDIDATES_TOGETHER = 128, /* each owner looks at all of them in one step */

@@ -8,7 +8,7 @@
 #define GRAMME_CORE_REPAIR_EQUALIZING_H
 
 #include "ring/ring.h"
-#include "wire/question_message.h"
+#include "wire/members/question_message.h"
 
 struct shard;
 

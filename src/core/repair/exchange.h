@@ -21,7 +21,7 @@
 #include "base/figure.h"
 #include "repair/sync_source.h"
 #include "replica/sync/trees.h"
-#include "wire/exchange_message.h"
+#include "wire/repair/exchange_message.h"
 
 enum {
     EXCHANGE_FIRST_ROUNDS = 40,              /* after a start come sooner, while this node has not met all owners ... */
@@ -65,7 +65,7 @@ void exchange_hurry(struct shard *shard);
 /* Syncs the partition from each other replica and back, even while it is busy. */
 void exchange_compare_soon(struct shard *shard, struct partition partition);
 void exchange_beat(struct shard *shard);
-/* All of wire/exchange_message.h. */
+/* All of wire/repair/exchange_message.h. */
 void exchange_on_message(struct shard *shard, const struct source *source, uint8_t kind, struct view body);
 
 /* For people and for monitoring. */

@@ -12,7 +12,7 @@
 #include "shared/renewals.h"
 #include "shared/shard_state.h"
 #include "version/freed.h"
-#include "wire/fence_message.h"
+#include "wire/repair/fence_message.h"
 
 /* What had expired by this time has expired on every clock, and no renewal of it can still be acknowledged. */
 static struct wall_time safe_time(const struct shard *shard) {

@@ -9,7 +9,7 @@
 #include "replica/label.h"
 #include "replica/redo_log.h"
 #include "shared/shard_state.h"
-#include "wire/fence_message.h"
+#include "wire/repair/fence_message.h"
 
 static write_handler on_drain_durable;
 

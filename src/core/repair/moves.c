@@ -240,8 +240,8 @@ static uint32_t shares_left(const struct shard *shard) {
 }
 
 /* A region that leaves hands off only its stores, and can elect no leader after JOINT. The writes of that phase are
- * stored before they are acknowledged (coordinator/extra_copies.h), so only earlier entries must be retired. That is no
- * part of draining, because a leader may need the vote of a replica that catches up only afterwards. */
+ * stored before they are acknowledged (coordinator/log/extra_copies.h), so only earlier entries must be retired. That
+ * is no part of draining, because a leader may need the vote of a replica that catches up only afterwards. */
 static bool is_ready_to_commit(const struct shard *shard) {
     if (ring_region_is_leaving(shard->ring, ring_region_of(shard->ring, shard->self))) {
         return !logs_have_earlier_writes(shard);

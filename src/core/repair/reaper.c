@@ -24,7 +24,7 @@
 #include "ring/regional_key.h"
 #include "shared/leader_region.h"
 #include "shared/shard_state.h"
-#include "wire/fence_message.h"
+#include "wire/repair/fence_message.h"
 
 enum {
     ENTRIES_AT_ONCE = 64, /* of one vector, to be pruned: the next pass takes the rest */

@@ -91,7 +91,7 @@ struct reaper {
 void reaper_init(struct shard *shard);
 void reaper_release(struct shard *shard);
 void reaper_beat(struct shard *shard);
-/* All of wire/fence_message.h but FENCE. */
+/* All of wire/repair/fence_message.h but FENCE. */
 void reaper_receive(struct shard *shard, const struct source *source, uint8_t kind, struct view body);
 
 /* For people and for monitoring. */

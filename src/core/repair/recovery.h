@@ -10,7 +10,7 @@
  * No phase of a move ends without every member, so a store that has missed one is a REPLACEMENT too. Before the
  * first such phase, so is a founder's store that began only after another member had lost its own.
  *
- * Each replica that the shard owns has a state (wire/recovery_message.h):
+ * Each replica that the shard owns has a state (wire/repair/recovery_message.h):
  *
  *      UNVERIFIED --the store is the FIRST, or it has synced from a COMPLETE one--> COMPLETE
  *          |                                                                         |    ^
@@ -31,7 +31,7 @@
 #include "base/limits.h"
 #include "repair/majority_watch.h"
 #include "repair/region_recovery.h"
-#include "wire/recovery_message.h"
+#include "wire/repair/recovery_message.h"
 
 struct link;
 struct source;
@@ -73,7 +73,7 @@ void recovery_beat(struct shard *shard);
 void recovery_link_up(struct shard *shard, struct link *link);
 /* Must precede any message from which a peer could conclude that it has all of this shard's replica. */
 void recovery_tell_changes(struct shard *shard);
-/* All of wire/recovery_message.h. */
+/* All of wire/repair/recovery_message.h. */
 void recovery_receive(struct shard *shard, const struct source *source, uint8_t kind, struct view body);
 
 /* This shard's replica lacks some of what it should hold (replica_lost()). */

@@ -4,7 +4,7 @@
 #include "replica/replica.h"
 #include "ring/regions.h"
 #include "shared/shard_state.h"
-#include "wire/region_message.h"
+#include "wire/regions/region_message.h"
 
 enum { PAUSE_MS_MIN = 1000, PAUSE_MS_MAX = 8000 };
 

@@ -7,7 +7,7 @@
 #define GRAMME_CORE_REPAIR_REGION_REFILL_H
 
 #include "base/limits.h"
-#include "wire/recovery_message.h"
+#include "wire/repair/recovery_message.h"
 
 struct lane;
 struct shard;

@@ -20,7 +20,7 @@
 #include "base/map.h"
 #include "base/pool.h"
 #include "shared/origin.h"
-#include "wire/exchange_message.h"
+#include "wire/repair/exchange_message.h"
 #include "wire/message.h"
 
 struct shard;

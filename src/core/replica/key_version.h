@@ -4,7 +4,7 @@
 #define GRAMME_CORE_REPLICA_KEY_VERSION_H
 
 #include "version/object.h"
-#include "wire/tracking_message.h"
+#include "wire/events/tracking_message.h"
 
 struct shard;
 

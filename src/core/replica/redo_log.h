@@ -20,7 +20,7 @@
 #include "base/map.h"
 #include "base/pool.h"
 #include "shared/origin.h"
-#include "wire/redo_message.h"
+#include "wire/transactions/redo_message.h"
 
 /* The detail of the refusal of a record whose epoch has passed. Its transaction has therefore ended everywhere. */
 #define REDO_IS_STALE "ERR the redo record is older than the garbage-collection epoch"

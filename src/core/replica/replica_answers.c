@@ -20,7 +20,7 @@
 #include "shared/leader_region.h"
 #include "shared/repair_space.h"
 #include "shared/shard_state.h"
-#include "wire/compare_message.h"
+#include "wire/operations/compare_message.h"
 
 /* ---- others' puts ---- */
 

@@ -4,7 +4,7 @@
 #define GRAMME_CORE_ROUTING_LEADER_QUESTIONS_H
 
 #include "shared/origin.h"
-#include "wire/commit_message.h"
+#include "wire/transactions/commit_message.h"
 
 /* Asks in this node's region. */
 void leader_question_send(struct shard *shard, struct partition partition, struct leader_question question,

@@ -2,15 +2,15 @@
 
 #include "consensus/acceptor.h"
 #include "consensus/open_logs.h"
-#include "coordinator/key_lock.h"
-#include "coordinator/participants.h"
-#include "coordinator/read.h"
+#include "coordinator/locks/key_lock.h"
+#include "coordinator/quorums/participants.h"
+#include "coordinator/reads/read.h"
 #include "replica/change_times.h"
 #include "coordinator/router_choice.h"
 #include "links/progress.h"
 #include "replica/cache/cache_usage.h"
 #include "replica/replica_answers.h"
-#include "wire/compare_message.h"
+#include "wire/operations/compare_message.h"
 
 enum { DEADLINE_DIVISOR = 4 };
 

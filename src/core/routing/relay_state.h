@@ -6,7 +6,7 @@
 
 #include "base/list.h"
 #include "base/map.h"
-#include "coordinator/attempts.h"
+#include "coordinator/log/attempts.h"
 #include "ring/ring.h"
 #include "shared/origin.h"
 #include "shared/shard_state.h"

@@ -1,5 +1,5 @@
 /* Sends a write again, with the same id, when the result from its leader is missing or in doubt. A leader whose log
- * has the id answers from that receipt, and any other applies the write (coordinator/repeats.h).
+ * has the id answers from that receipt, and any other applies the write (coordinator/log/repeats.h).
  *
  *     one copy --it is lost, late or in doubt--> repeated --+--> a result that is in the log: answered
  *                                                  ^   |    +--> behind the horizon, or out of time: INDOUBT

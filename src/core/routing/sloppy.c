@@ -4,7 +4,7 @@
 #include "consensus/availability.h"
 #include "coordinator/consistency.h"
 #include "coordinator/coordinator.h"
-#include "coordinator/quorum.h"
+#include "coordinator/quorums/quorum.h"
 #include "links/lane.h"
 #include "replica/sync/missed_writes.h"
 #include "routing/relay.h"

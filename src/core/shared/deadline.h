@@ -20,7 +20,7 @@
  * - *Distance* that does not fit before the end moves it too, within DISTANCE_MS_MIN.
  *
  * A coordinator has two ways to ask for that. It reports progress, if the request needs no version any more. Otherwise
- * it returns the request with a reason (coordinator/key_queues.h).
+ * it returns the request with a reason (coordinator/deadlines/key_queues.h).
  *
  * A try that has done nothing is tried again if the table in deadline.c says so for its reason, and the end leaves
  * room. A write whose result is missing is sent again with its id (routing/resending.h). */
@@ -82,7 +82,7 @@ enum retry {
     RETRY_IN_QUEUE,
     RETRY_BEHIND_WORK,
     /* The remaining ones come after RETRY_PAUSE_MS, at most RETRIES_MAX times, and only if the key has a healthy quorum
-     * (coordinator/retries.h). By then, a node that has gone bad has handed its partitions over. */
+     * (coordinator/deadlines/retries.h). By then, a node that has gone bad has handed its partitions over. */
     RETRY_WITHOUT_NODE,
     RETRY_AFTER_LOAD,
     /* Only if the origin sees a saturated shard, or a sign that another node is going bad. */

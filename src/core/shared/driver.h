@@ -14,7 +14,7 @@
 #include "tree/forest.h"
 #include "version/lineage.h"
 #include "version/token.h"
-#include "wire/ordering.h"
+#include "wire/resp/ordering.h"
 
 struct link;
 

@@ -2,7 +2,7 @@
 
 #include "base/numbers.h"
 #include "shared/shard_state.h"
-#include "wire/incident_record.h"
+#include "wire/health/incident_record.h"
 
 bool incidents_concern_keyspaces(const struct keyspace_table *table) {
     for (size_t i = 0; i < table->count; i++) {

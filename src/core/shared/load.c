@@ -2,7 +2,7 @@
 
 #include "base/mutant.h"
 #include "shared/shard_state.h"
-#include "wire/operation_cost.h"
+#include "wire/operations/operation_cost.h"
 
 void load_init(struct shard *shard) {
     const struct shard_options *options = &shard->options;
@@ -48,7 +48,7 @@ bool load_makes_room(const struct operation *operation) {
 }
 
 /* A command on a collection, or a script, may take away, and tells by itself if it does not
- * (coordinator/batch.c). */
+ * (coordinator/writes/batch.c). */
 static bool brings_values(const struct operation *operation) {
     const bool may_not = (operation->flags & OPERATION_TOMBSTONE) != 0 || operation->kind == OPERATION_UPDATE ||
                          operation->kind == OPERATION_PROGRAM || operation->kind == OPERATION_LOCK ||

@@ -40,8 +40,8 @@ struct requester {
 
 struct origin {
     enum origin_kind kind;
-    bool may_postpone;    /* coordinator/large_reads.h */
-    bool is_abandoned;    /* the sender has said so (wire/abandoned_message.h) */
+    bool may_postpone;    /* coordinator/reads/large_reads.h */
+    bool is_abandoned;    /* the sender has said so (wire/operations/abandoned_message.h) */
     bool confirms;        /* the sender is a replica that can confirm the leader's term (routing/confirming.h) */
     struct source source; /* of ORIGIN_MESSAGE; otherwise zero */
     union {

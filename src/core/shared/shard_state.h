@@ -21,7 +21,7 @@
 #include "version/clock.h"
 #include "wire/frame.h"
 #include "wire/message.h"
-#include "wire/commit_poll.h"
+#include "wire/transactions/commit_poll.h"
 
 struct message_question;
 struct message_revoke;
@@ -94,7 +94,7 @@ struct shard_calls {
     void (*reading)(struct shard *shard, struct view key, struct view object_bytes);
     /* A record has been stored with tree nodes of that generation (replica/collections/staging.h). */
     void (*generation_stored)(struct shard *shard, uint64_t generation);
-    /* For the answer to a batched read (coordinator/key_lock.h, consensus/open_logs.h). */
+    /* For the answer to a batched read (coordinator/locks/key_lock.h, consensus/open_logs.h). */
     bool (*is_key_held)(const struct shard *shard, struct view key);
     bool (*log_may_be_ahead)(const struct shard *shard, struct partition partition, uint64_t placement_mark,
                              struct view key, const struct peer *asker);

@@ -10,7 +10,7 @@
 #include "ring/doubt.h"
 #include "ring/keyspace.h"
 #include "version/floors.h"
-#include "wire/table_id.h"
+#include "wire/members/table_id.h"
 
 enum storage_status {
     STORAGE_FOUND,   /* read: the record is there. write: already as durable as asked, no event follows */

@@ -5,9 +5,9 @@
  *
  *      the event                                          its list
  *      a term begins, is confirmed or commits an entry    the partition's leader (consensus/terms.h)
- *      a version can be assigned                          shard.awaiting_versions (coordinator/versioning.h)
+ *      a version can be assigned                          shard.awaiting_versions (coordinator/writes/versioning.h)
  *      the clients that a write has woken are served      their key (queues/woken_clients.h)
- *      single writes have had their turn                  their key (coordinator/write_turns.h)
+ *      single writes have had their turn                  their key (coordinator/locks/write_turns.h)
  *
  * A request uses the same link in the queues that admit one request at a time, such as that of a key's lock. */
 #ifndef GRAMME_CORE_SHARED_WAITER_H

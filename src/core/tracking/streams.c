@@ -1,7 +1,7 @@
 #include "tracking/streams.h"
 
 #include "base/mutant.h"
-#include "coordinator/region_choice.h"
+#include "coordinator/regions/region_choice.h"
 #include "links/progress.h"
 #include "links/lane.h"
 #include "tracking/changes.h"

@@ -1,15 +1,15 @@
 #include "transactions/lock_leases.h"
 
-#include "coordinator/locks.h"
-#include "coordinator/region_choice.h"
-#include "coordinator/write_scope.h"
+#include "coordinator/locks/locks.h"
+#include "coordinator/regions/region_choice.h"
+#include "coordinator/regions/write_scope.h"
 #include "routing/router.h"
 #include "links/lane.h"
 #include "links/progress.h"
 #include "regions/shipping.h"
 #include "shared/shard_state.h"
 #include "transactions/transaction_group.h"
-#include "wire/transfer_message.h"
+#include "wire/transactions/transfer_message.h"
 
 enum {
     WORK_PER_EXTENSION = 32,

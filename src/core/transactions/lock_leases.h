@@ -3,7 +3,7 @@
  * A transaction starts with one deadline, and so does each of its locks. Whenever it has done a good deal of work and a
  * quarter of that time has passed, it gets a whole deadline again. A node that has forwarded the request is told
  * each time to go on waiting. A transaction also gets a new deadline when it restarts after waiting in a queue that
- * moves (coordinator/key_queues.h).
+ * moves (coordinator/deadlines/key_queues.h).
  *
  * From the first extension on, locks have a lease of several deadlines. New locks get it when they are granted. The
  * others get it in a *round* of renewals, which is repeated before the lease runs out.

@@ -1,9 +1,9 @@
 #include "transactions/no_op_keys.h"
 
-#include "coordinator/no_ops.h"
+#include "coordinator/regions/no_ops.h"
 #include "links/progress.h"
 #include "routing/router.h"
-#include "coordinator/write_scope.h"
+#include "coordinator/regions/write_scope.h"
 #include "regions/shipping_types.h"
 #include "transactions/execution/transaction_run.h"
 

@@ -1,4 +1,4 @@
-/* The keys on which a transaction has run a no-op (coordinator/no_ops.h).
+/* The keys on which a transaction has run a no-op (coordinator/regions/no_ops.h).
  *
  * If such a key has `write-scope all-regions`, the reply waits until all regions have what the transaction has read.
  * After the commit, when no lock is held any more, the former holder gets an INSPECT that awaits all regions. */

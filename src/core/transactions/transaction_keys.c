@@ -1,12 +1,12 @@
 #include "transactions/transaction_keys.h"
 
-#include "coordinator/locks.h"
-#include "coordinator/region_choice.h"
+#include "coordinator/locks/locks.h"
+#include "coordinator/regions/region_choice.h"
 #include "ring/database.h"
 #include "shared/leader_region.h"
 #include "shared/shard_state.h"
 #include "version/object_codec.h"
-#include "wire/operation_cost.h"
+#include "wire/operations/operation_cost.h"
 
 bool transaction_decode_message(const struct operation *operation, struct arena *arena,
                                 struct script_message *ret_message) {

@@ -7,8 +7,8 @@
 #include "apply/apply.h"
 #include "shared/origin.h"
 #include "transactions/transaction_table.h"
-#include "wire/group_message.h"
-#include "wire/script_message.h"
+#include "wire/transactions/group_message.h"
+#include "wire/transactions/script_message.h"
 
 enum key_state {
     KEY_FREE,
@@ -116,7 +116,7 @@ struct transaction {
     uint64_t work_ns;          /* of all its runs and locks, for its result */
     uint32_t key_count;
     struct declared_keys declared;
-    size_t postponed_bytes;      /* for which it has to wait (coordinator/large_writes.h) */
+    size_t postponed_bytes;      /* for which it has to wait (coordinator/writes/large_writes.h) */
     size_t read_bytes;           /* of the locked keys and of the cluster's answers */
     uint32_t awaited;            /* answers */
     uint32_t attempt;            /* 1 until the first restart */

@@ -1,13 +1,13 @@
 #include "transactions/transaction_queue.h"
 
-#include "coordinator/large_writes.h"
+#include "coordinator/writes/large_writes.h"
 #include "routing/router.h"
 #include "shared/kept_operation.h"
 #include "shared/shard_state.h"
 #include "transactions/execution/snapshots.h"
 #include "transactions/transaction_group.h"
 #include "transactions/transactions.h"
-#include "wire/receipt.h"
+#include "wire/log/receipt.h"
 
 enum {
     GROUP_KEYS_MAX = 2048, /* each member's keys count */

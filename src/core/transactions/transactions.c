@@ -1,14 +1,14 @@
 #include "transactions/transactions.h"
 
 #include "coordinator/consistency.h"
-#include "coordinator/key_queues.h"
-#include "coordinator/large_reads.h"
-#include "coordinator/large_writes.h"
-#include "coordinator/region_choice.h"
-#include "coordinator/retries.h"
+#include "coordinator/deadlines/key_queues.h"
+#include "coordinator/reads/large_reads.h"
+#include "coordinator/writes/large_writes.h"
+#include "coordinator/regions/region_choice.h"
+#include "coordinator/deadlines/retries.h"
 #include "routing/read_batch.h"
 #include "routing/router.h"
-#include "coordinator/write_scope.h"
+#include "coordinator/regions/write_scope.h"
 #include "links/lane.h"
 #include "links/notifications.h"
 #include "members/flush.h"
@@ -29,7 +29,7 @@
 #include "version/object_codec.h"
 #include "wire/limit_errors.h"
 #include "ring/database.h"
-#include "wire/operation_cost.h"
+#include "wire/operations/operation_cost.h"
 
 enum { REST_MS = 5, TRANSFERS_MAX = 3, REPEATED_FAILURES = 3, NOTABLE_MEMORY_DIVISOR = 16 };
 enum { CONTENDED_MS = 1000 };

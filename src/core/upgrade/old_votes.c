@@ -1,7 +1,7 @@
 #include "upgrade/old_votes.h"
 
 #include "base/hash.h"
-#include "wire/vote_record.h"
+#include "wire/log/vote_record.h"
 
 enum { FORMAT_WITHOUT_REWINDS = 1, FORMAT_WITH_REWINDS = 2 };
 enum { INTENT_WRITE = 1, INTENT_PREPARED = 2, INTENT_RECORD = 3, HAS_RECEIPTS = 1 << 6, IS_OF_TRANSACTION = 1 << 7 };

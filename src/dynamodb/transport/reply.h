@@ -3,7 +3,7 @@
 #define GRAMME_DYNAMODB_TRANSPORT_REPLY_H
 
 #include "base/buffer.h"
-#include "wire/users_standing.h"
+#include "wire/members/users_standing.h"
 
 enum rejection {
     REJECT_NOTHING,

@@ -15,7 +15,7 @@
 
 #include "core/api.h"
 #include "dynamodb/transport/transport.h"
-#include "wire/client_info.h"
+#include "wire/resp/client_info.h"
 
 enum {
     /* For a request's head, and for any pause in its body. */

@@ -1,10 +1,10 @@
-/* Reports to the audit trail (wire/audit_record.h) which client has sent a command that changes the cluster or the
- * node. A change is reported when its outcome is known, even if the client has left by then. */
+/* Reports to the audit trail (wire/health/audit_record.h) which client has sent a command that changes the cluster or
+ * the node. A change is reported when its outcome is known, even if the client has left by then. */
 #ifndef GRAMME_FRONT_ACCESS_AUDIT_H
 #define GRAMME_FRONT_ACCESS_AUDIT_H
 
 #include "front/call.h"
-#include "wire/audit_record.h"
+#include "wire/health/audit_record.h"
 
 struct audit_note {
     enum audit_event event;

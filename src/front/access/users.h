@@ -22,7 +22,7 @@ void session_become(struct front *front, struct session *session, struct view na
 /* It is closed: nobody's, and no stranger. */
 void session_leave_user(struct front *front, struct session *session);
 
-/* What one may have that has not logged in, beside what the parser allows of a command (wire/resp.h). */
+/* What one may have that has not logged in, beside what the parser allows of a command (wire/resp/resp.h). */
 enum { STRANGER_INPUT_BYTES = 64 * 1024, STRANGER_OUTPUT_BYTES = 16 * 1024, STRANGER_MS = 30 * 1000 };
 
 /* After each step of a stranger: ends it when it has too much. */
@@ -39,7 +39,7 @@ static inline bool session_awaits_users(const struct session *session) {
     return session->front->users_standing != USERS_KNOWN && !session->is_operators && !session->is_on_copies;
 }
 
-/* What its user may do, for whoever runs a script of his (wire/script_message.h). */
+/* What its user may do, for whoever runs a script of his (wire/transactions/script_message.h). */
 struct view session_rights(const struct session *session, struct arena *arena);
 /* A session for scripts is of a user with those rights from now on; empty: he may do all. */
 void session_take_rights(struct front *front, struct session *session, struct view rules);

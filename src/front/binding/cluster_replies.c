@@ -8,8 +8,8 @@
 #include "ring/keyspace_name.h"
 #include "ring/regions.h"
 #include "ring/slot.h"
-#include "wire/resp_writer.h"
-#include "wire/text.h"
+#include "wire/resp/resp_writer.h"
+#include "wire/resp/text.h"
 
 static void append_address(struct buffer *text, const char *address, uint32_t port_offset) {
     struct view whole = view_of_string(address);

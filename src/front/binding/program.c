@@ -10,9 +10,9 @@
 #include "script/script.h"
 #include "version/object_codec.h"
 #include "wire/limit_errors.h"
-#include "wire/listing_message.h"
-#include "wire/resp_writer.h"
-#include "wire/thread_question.h"
+#include "wire/operations/listing_message.h"
+#include "wire/resp/resp_writer.h"
+#include "wire/operations/thread_question.h"
 
 #define KILLED_ERROR "ERR Script killed by user with SCRIPT KILL..."
 

@@ -3,7 +3,7 @@
 #ifndef GRAMME_FRONT_BINDING_READ_PREDICTION_H
 #define GRAMME_FRONT_BINDING_READ_PREDICTION_H
 
-#include "wire/script_message.h"
+#include "wire/transactions/script_message.h"
 
 struct front;
 

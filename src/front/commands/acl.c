@@ -8,7 +8,7 @@
 #include "front/table_change.h"
 #include "front/threads.h"
 #include "front/access/users.h"
-#include "wire/demand_message.h"
+#include "wire/members/demand_message.h"
 
 /* ---- telling ---- */
 

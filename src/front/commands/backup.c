@@ -4,9 +4,9 @@
 #include "front/threads.h"
 #include "types/fill.h"
 #include "types/recipe.h"
-#include "wire/commit_poll.h"
-#include "wire/restore_message.h"
-#include "wire/transfer_message.h"
+#include "wire/transactions/commit_poll.h"
+#include "wire/operations/restore_message.h"
+#include "wire/transactions/transfer_message.h"
 
 enum { PATH_BYTES_MOST = 1024 };
 

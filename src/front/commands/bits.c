@@ -1,9 +1,10 @@
-/* Commands on the bits of a value, as in Redis 7.0. What writes is done where the key is held (wire/edit.h). */
+/* Commands on the bits of a value, as in Redis 7.0. What writes is done where the key is held
+ * (wire/operations/edit.h). */
 #include "base/bits.h"
 #include "front/transactions/call_apply.h"
 #include "front/commands/commands.h"
 #include "types/type_call.h"
-#include "wire/edit.h"
+#include "wire/operations/edit.h"
 #include "wire/limit_errors.h"
 
 #include <stdckdint.h>

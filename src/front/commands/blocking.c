@@ -5,7 +5,7 @@
 #include "front/transactions/joint.h"
 #include "ring/database.h"
 #include "types/type_call.h"
-#include "wire/script_message.h"
+#include "wire/transactions/script_message.h"
 
 struct blocking blocking_for(const struct call *call, uint64_t time_ns, enum value_type kind) {
     const struct batch *batch = call->session->batch;

@@ -11,7 +11,7 @@
 #include "version/object_codec.h"
 #include "version/shown.h"
 #include "wire/limit_errors.h"
-#include "wire/restore_message.h"
+#include "wire/operations/restore_message.h"
 
 #define SOURCE_REMAINS   "INDOUBT the destination key was written, but the source key may still exist"
 #define SIBLINGS_MISSING "INDOUBT the destination key was written, but may lack some of the source key's siblings"

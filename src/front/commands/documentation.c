@@ -2,7 +2,7 @@
 #include "base/pattern.h"
 #include "front/access/categories.h"
 #include "front/commands/commands.h"
-#include "wire/text.h"
+#include "wire/resp/text.h"
 
 /* ---- names of flags ---- */
 

@@ -4,8 +4,8 @@
  * replica who leads the partition. */
 #include "base/sort.h"
 #include "front/commands/commands.h"
-#include "wire/leadership.h"
-#include "wire/text.h"
+#include "wire/log/leadership.h"
+#include "wire/resp/text.h"
 #include "orset/part.h"
 #include "ring/database.h"
 #include "ring/membership.h"

@@ -1,8 +1,8 @@
 /* HyperLogLogs: strings that count different elements (base/hyperloglog.h). What writes is done where the key is held
- * (wire/edit.h); logs that were written at the same time on two sides are read as one (version/shown.h). */
+ * (wire/operations/edit.h); logs that were written at the same time on two sides are read as one (version/shown.h). */
 #include "front/table_parts.h"
 #include "types/type_call.h"
-#include "wire/edit.h"
+#include "wire/operations/edit.h"
 
 enum { EDIT_FLAGS = OPERATION_RETURN_OLD | OPERATION_KEEP_EXPIRY };
 

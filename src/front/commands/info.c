@@ -4,7 +4,7 @@
 #include "base/redis_version.h"
 #include "front/commands/commands.h"
 #include "front/monitoring/figures.h"
-#include "wire/text.h"
+#include "wire/resp/text.h"
 #include "front/threads.h"
 
 /* In the order in which they are told. */

@@ -9,7 +9,7 @@
 #include "ring/slot.h"
 #include "types/scan.h"
 #include "types/type_call.h"
-#include "wire/listing_message.h"
+#include "wire/operations/listing_message.h"
 
 enum {
     SCAN_COUNT = 10, /* keys that SCAN looks at unless told */

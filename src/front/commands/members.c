@@ -2,8 +2,8 @@
 #include "base/ascii.h"
 #include "front/access/audit.h"
 #include "front/commands/commands.h"
-#include "wire/members_message.h"
-#include "wire/stage_message.h"
+#include "wire/members/members_message.h"
+#include "wire/members/stage_message.h"
 #include "front/transactions/call_apply.h"
 
 static const struct pending_kind change_kind = AUDITED(finish_with_ok);

@@ -5,7 +5,7 @@
 #include "front/commands/commands.h"
 #include "front/transactions/call_apply.h"
 #include "types/type_call.h"
-#include "wire/resp_reader.h"
+#include "wire/resp/resp_reader.h"
 
 #define SOURCE_REMAINS "INDOUBT the element was added to the destination, but may still be in the source"
 

@@ -10,7 +10,7 @@
 #include "front/transactions/transaction_plan.h"
 #include "front/access/users.h"
 #include "script/script.h"
-#include "wire/script_message.h"
+#include "wire/transactions/script_message.h"
 
 /* Where nobody can know whether a script was done, its connection ends without a reply, as under a server that dies:
  * libraries are made for that. An error they take for "nothing was done", and some then do the same without a script:

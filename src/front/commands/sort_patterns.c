@@ -14,7 +14,7 @@
 #include "types/recipe.h"
 #include "types/sort.h"
 #include "wire/limit_errors.h"
-#include "wire/transfer_message.h"
+#include "wire/transactions/transfer_message.h"
 
 enum sort_phase { SORT_ELEMENTS, SORT_WEIGHTS, SORT_ORDERING, SORT_VALUES, SORT_STORING };
 

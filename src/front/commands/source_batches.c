@@ -4,7 +4,7 @@
 #include "orset/part.h"
 #include "types/element_cost.h"
 #include "wire/limit_errors.h"
-#include "wire/resp_reader.h"
+#include "wire/resp/resp_reader.h"
 
 #define BATCH_MEMBERS "512"
 

@@ -4,7 +4,7 @@
 #include "front/commands/commands.h"
 #include "front/commands/comparisons.h"
 #include "front/threads.h"
-#include "wire/edit.h"
+#include "wire/operations/edit.h"
 #include "wire/limit_errors.h"
 
 /* ---- reading ---- */

@@ -1,6 +1,6 @@
 #include "front/ordering/push_series.h"
 
-#include "wire/resp_writer.h"
+#include "wire/resp/resp_writer.h"
 
 enum { FIRST_ITEM = 2 };
 

@@ -4,7 +4,7 @@
 #ifndef GRAMME_FRONT_ORDERING_PUSH_SERIES_H
 #define GRAMME_FRONT_ORDERING_PUSH_SERIES_H
 
-#include "wire/script_message.h"
+#include "wire/transactions/script_message.h"
 
 /* All zeros is none. */
 struct push_series {

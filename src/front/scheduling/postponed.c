@@ -196,7 +196,7 @@ static void release_later_claims(struct front *front, const struct pending *pend
 }
 
 /* An operation claims its room last, because it must not wait for anything else while it has a claim. A read needs one
- * if its result is too large for the share of results in transit (coordinator/large_reads.h). */
+ * if its result is too large for the share of results in transit (coordinator/reads/large_reads.h). */
 static bool may_repeat(struct front *front, struct flight *flight, const struct postponed *postponed) {
     const bool is_read = postponed->kind == POSTPONED_READ;
     if (!is_read && is_covered(flight->pending, postponed->bytes)) {

@@ -3,8 +3,8 @@
  *      submitted --it is too large, and has had no effect--> postponed --its memory is reserved--> submitted again
  *                                                                +--waiting is hopeless--> BUSY
  *
- * A read's result has been dropped. A write has stopped before writing anything (coordinator/large_writes.h), which
- * happens at most once. The operation stays in flight, so the session's later commands on its key wait for it. */
+ * A read's result has been dropped. A write has stopped before writing anything (coordinator/writes/large_writes.h),
+ * which happens at most once. The operation stays in flight, so the session's later commands on its key wait for it. */
 #ifndef GRAMME_FRONT_SCHEDULING_POSTPONED_H
 #define GRAMME_FRONT_SCHEDULING_POSTPONED_H
 

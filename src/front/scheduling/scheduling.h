@@ -4,7 +4,7 @@
 #define GRAMME_FRONT_SCHEDULING_SCHEDULING_H
 
 #include "front/call.h"
-#include "wire/operation_cost.h"
+#include "wire/operations/operation_cost.h"
 
 /* The session has got another user. */
 void scheduling_join(struct front *front, struct session *session);

@@ -1,7 +1,7 @@
 #include "front/scripts/lookup.h"
 
 #include "front/threads.h"
-#include "wire/listing_message.h"
+#include "wire/operations/listing_message.h"
 
 /* ---- asking ---- */
 

@@ -1,10 +1,10 @@
-/* Both ends of a script's report (wire/script_report.h). The front that runs the script's commands collects it, and the
- * front of the script's client passes it on to the log, to ACL LOG and to monitors. */
+/* Both ends of a script's report (wire/transactions/script_report.h). The front that runs the script's commands
+ * collects it, and the front of the script's client passes it on to the log, to ACL LOG and to monitors. */
 #ifndef GRAMME_FRONT_SCRIPTS_REPORTS_H
 #define GRAMME_FRONT_SCRIPTS_REPORTS_H
 
 #include "front/pending.h"
-#include "wire/script_report.h"
+#include "wire/transactions/script_report.h"
 
 /* ---- where the script runs; see also front_report_begin() ---- */
 

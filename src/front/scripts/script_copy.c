@@ -2,7 +2,7 @@
 
 #include "front/scripts/lookup.h"
 #include "front/threads.h"
-#include "wire/listing_message.h"
+#include "wire/operations/listing_message.h"
 
 static void take_page(void *self, uint64_t token, const struct result *result) {
     struct front *front = self;

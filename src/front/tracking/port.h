@@ -6,7 +6,7 @@
 
 #include "base/prefix_table.h"
 #include "front/front.h"
-#include "wire/tracking_message.h"
+#include "wire/events/tracking_message.h"
 
 /* Ends the watch. Returns false if the front had cancelled it already. */
 bool front_key_changed(void *self, uint64_t key_hash, uint64_t watch);

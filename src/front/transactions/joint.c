@@ -4,7 +4,7 @@
 #include "front/key_consistency.h"
 #include "front/scripts/scripted.h"
 #include "ring/database.h"
-#include "wire/script_message.h"
+#include "wire/transactions/script_message.h"
 
 /* A forwarded command that meets a large collection writes nothing. It runs again in the client's shard, where it can
  * become a transfer. The pending command's `extra` has its message. */

@@ -46,7 +46,7 @@ struct script_message survey_message(const struct survey *survey, const struct f
 
 /* Whether it is a plain SET of ordinary keys, which may be repeated. */
 bool call_is_repeatable_set(const struct call *call);
-/* Whether the command would run on its own even if fewer than R copies can be read (coordinator/read.c). */
+/* Whether the command would run on its own even if fewer than R copies can be read (coordinator/reads/read.c). */
 bool call_may_skip_read(const struct call *call);
 /* Whether the session's user may not run the command. Nothing is recorded. */
 bool call_is_denied(const struct call *call);

@@ -16,7 +16,7 @@
 
 struct transaction_request {
     struct view key;     /* the stored name of its first key */
-    struct view payload; /* an encoded script message (wire/script_message.h), or a recipe (types/recipe.h) */
+    struct view payload; /* encoded: wire/transactions/script_message.h, or a recipe (types/recipe.h) */
     bool is_bulk;        /* a pipeline, with or without MULTI, or an MSET or DEL: it may have very many keys */
     bool may_split; /* if it exceeds a limit, the caller runs it in parts. Only with `is_bulk`, and never for EXEC */
     bool is_recipe;

@@ -3,7 +3,7 @@
 #define GRAMME_FRONT_TRANSACTIONS_WATCHED_H
 
 #include "front/state.h"
-#include "wire/script_message.h"
+#include "wire/transactions/script_message.h"
 
 /* One that is watched already stays as it was. */
 void watched_add(struct session *session, const struct watched_key *keys, size_t count, struct arena *arena);

@@ -2,7 +2,7 @@
 
 #include "base/numbers.h"
 #include "base/sort.h"
-#include "wire/thread_question.h"
+#include "wire/operations/thread_question.h"
 
 enum { HEAVY_CLIENT_NS_PER_S = 50 * 1000 * 1000 };
 

@@ -5,7 +5,7 @@
 
 #include "core/health.h"
 #include "server/config.h"
-#include "wire/members_message.h"
+#include "wire/members/members_message.h"
 
 /* A member's answer, decoded. It must not be copied or moved. */
 struct cluster_answer {

@@ -2,7 +2,7 @@
 
 #include "base/ensure.h"
 #include "server/config/settings.h"
-#include "wire/text.h"
+#include "wire/resp/text.h"
 #include "server/buffer_printf.h"
 
 #include <stdio.h>

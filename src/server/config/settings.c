@@ -8,7 +8,7 @@
 #include "server/config/paths.h"
 #include "server/config/quantities.h"
 #include "server/config/values.h"
-#include "wire/key_event.h"
+#include "wire/events/key_event.h"
 
 #include <stdio.h>
 #include <stdlib.h>

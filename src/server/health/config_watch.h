@@ -6,7 +6,7 @@
 
 #include "core/health.h"
 #include "server/cluster_settings/start.h"
-#include "wire/health_report.h"
+#include "wire/health/health_report.h"
 
 struct config_watch;
 

@@ -6,7 +6,7 @@
 
 #include "core/health.h"
 #include "server/config.h"
-#include "wire/health_report.h"
+#include "wire/health/health_report.h"
 
 /* `lines` are those of `config` (server/cluster_settings/lines.h). Reports the first case of each kind. */
 void ignored_settings_check(const struct config *config, struct view lines, const struct cluster_settings *cluster,

@@ -1,5 +1,5 @@
-/* Makes this node's health report (wire/health_report.h) once a second. Nothing in the report affects the readiness
- * probe or `wait-healthy`, because a rolling restart is how an operator fixes many of the findings. */
+/* Makes this node's health report (wire/health/health_report.h) once a second. Nothing in the report affects the
+ * readiness probe or `wait-healthy`, because a rolling restart is how an operator fixes many of the findings. */
 #ifndef GRAMME_SERVER_HEALTH_SELF_CHECK_H
 #define GRAMME_SERVER_HEALTH_SELF_CHECK_H
 

@@ -1,6 +1,6 @@
 #include "server/monitor/admission.h"
 
-#include "wire/resp_writer.h"
+#include "wire/resp/resp_writer.h"
 
 #include <errno.h>
 #include <openssl/crypto.h>

@@ -9,7 +9,7 @@
 #include "server/monitor/replicas.h"
 #include "tables/replica_set.h"
 #include "tables/sweep.h"
-#include "wire/troubles.h"
+#include "wire/health/troubles.h"
 
 #include <sys/resource.h>
 

@@ -6,7 +6,7 @@
 #include "server/information.h"
 #include "server/monitor/load.h"
 #include "server/monitor/replicas.h"
-#include "wire/troubles.h"
+#include "wire/health/troubles.h"
 
 enum { SLOW_SHOWN = 16 };
 

@@ -103,7 +103,7 @@ def rules_of(file: Path) -> dict[str, dict[str, Any]]:
 
 
 def severity_of(finding: str) -> str:
-    match = re.search(rf'"{finding}",\s+SEVERITY_(\w+)', Path(ROOT, "src/wire/finding.c").read_text("utf-8"))
+    match = re.search(rf'"{finding}",\s+SEVERITY_(\w+)', Path(ROOT, "src/wire/health/finding.c").read_text("utf-8"))
     assert match, f"there is no finding {finding}"
     return match[1].lower()
 

@@ -230,7 +230,7 @@ def test_the_advice_for_lost_members_works():
 
 
 def test_the_manual_lists_every_finding():
-    kinds = re.findall(r'"([a-z-]+)",\s+SEVERITY_(\w+)', Path(ROOT, "src/wire/finding.c").read_text())
+    kinds = re.findall(r'"([a-z-]+)",\s+SEVERITY_(\w+)', Path(ROOT, "src/wire/health/finding.c").read_text())
     manual = Path(ROOT, "docs/operations/troubleshooting.md").read_text()
     rows = re.findall(r"(?m)^\| \[?`([a-z-]+)`\S* \| (note|warning|critical) \|", manual)
     assert kinds and sorted(rows) == sorted((name, severity.lower()) for name, severity in kinds)

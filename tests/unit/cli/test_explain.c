@@ -10,7 +10,7 @@
 #include <stdio.h>
 
 #include "base/rng.h"
-#include "wire/resp_writer.h"
+#include "wire/resp/resp_writer.h"
 
 static void text(struct buffer *to, const char *value) {
     resp_write_bulk(to, view_of_string(value));

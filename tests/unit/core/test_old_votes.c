@@ -1,7 +1,7 @@
 /* Vote records of formats 1 and 2. tests/cluster/upgrade/test_killed_releases.py opens real ones. */
 #include "upgrade/old_votes.h"
 
-#include "wire/vote_record.h"
+#include "wire/log/vote_record.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* Quorum counting, without a shard. Replicas are members 0 to N-1, and member 0 coordinates. */
-#include "coordinator/quorum.h"
+#include "coordinator/quorums/quorum.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "shared/shard_state.h"
-#include "wire/script_message.h"
+#include "wire/transactions/script_message.h"
 
 static const struct operation lenient = {
     .flags = OPERATION_MAY_SKIP_READ,

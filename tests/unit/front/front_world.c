@@ -7,11 +7,11 @@
 #include "version/object_codec.h"
 #include "version/shown.h"
 #include "wire/message.h"
-#include "wire/listing_message.h"
-#include "wire/resp_writer.h"
-#include "wire/script_message.h"
+#include "wire/operations/listing_message.h"
+#include "wire/resp/resp_writer.h"
+#include "wire/transactions/script_message.h"
 #include "sim/clients/old_elements.h"
-#include "wire/thread_question.h"
+#include "wire/operations/thread_question.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -6,8 +6,8 @@
 
 #include "base/rng.h"
 #include "front/command.h"
-#include "wire/resp_reader.h"
-#include "wire/resp_writer.h"
+#include "wire/resp/resp_reader.h"
+#include "wire/resp/resp_writer.h"
 
 enum { ROUNDS = 400, COMMANDS_PER_ROUND = 60, ARGUMENTS_MOST = 9 };
 

@@ -4,9 +4,9 @@
 #include <stdio.h>
 
 #include "front/command.h"
-#include "wire/text.h"
+#include "wire/resp/text.h"
 #include "types/commands.h"
-#include "wire/resp_reader.h"
+#include "wire/resp/resp_reader.h"
 #include "wire/message.h"
 
 /* Every one that runs says what it costs. */

@@ -12,7 +12,7 @@
 #include <stdlib.h>
 
 #include "base/fiber.h"
-#include "wire/resp_writer.h"
+#include "wire/resp/resp_writer.h"
 
 static void copy_text(char *to, struct view from) {
     size_t size = from.size < RIG_TEXT_BYTES - 1 ? from.size : RIG_TEXT_BYTES - 1;

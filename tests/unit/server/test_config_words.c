@@ -2,7 +2,7 @@
 #include "base/rng.h"
 #include "server/config.h"
 #include "server/config/words.h"
-#include "wire/resp.h"
+#include "wire/resp/resp.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

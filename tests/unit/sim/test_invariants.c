@@ -2,7 +2,7 @@
 
 #include "sloppy_requests.h"
 
-#include "coordinator/key_lock.h"
+#include "coordinator/locks/key_lock.h"
 #include "sim/world/cluster.h"
 #include "sim/checkers/invariants.h"
 #include "transactions/transaction_keys.h"

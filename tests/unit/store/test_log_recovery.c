@@ -7,7 +7,7 @@
 #include "store/object_buffer.h"
 #include "store/seal.h"
 #include "store/store.h"
-#include "wire/vote_record.h"
+#include "wire/log/vote_record.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -7,7 +7,7 @@
 #include "types/type_call.h"
 #include "version/object_codec.h"
 #include "version/shown.h"
-#include "wire/resp_reader.h"
+#include "wire/resp/resp_reader.h"
 #include "sim/clients/old_elements.h"
 
 #include <inttypes.h>

@@ -4,7 +4,7 @@
 #include "orset_rig.h"
 #include "types/orset_source.h"
 #include "types/stream_call.h"
-#include "wire/resp_reader.h"
+#include "wire/resp/resp_reader.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 #include "type_rig.h"
 
-#include "wire/resp.h"
-#include "wire/resp_reader.h"
+#include "wire/resp/resp.h"
+#include "wire/resp/resp_reader.h"
 #include "sim/clients/old_elements.h"
 #include "sim/checkers/valid_object.h"
 

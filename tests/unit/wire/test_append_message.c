@@ -1,8 +1,8 @@
 /* The sections of APPEND and ACK. */
-#include "wire/append_message.h"
+#include "wire/log/append_message.h"
 
 #include "assert_bytes.h"
-#include "wire/log_format.h"
+#include "wire/log/log_format.h"
 
 static bool is_append(struct view bytes) {
     struct reader reader = reader_of(bytes);

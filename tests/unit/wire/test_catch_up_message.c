@@ -1,5 +1,5 @@
 /* The messages of a collection's catch-up decode to what was encoded, and malformed ones are refused. */
-#include "wire/catch_up_message.h"
+#include "wire/repair/catch_up_message.h"
 
 #include "base/limits.h"
 #include "message_body.h"

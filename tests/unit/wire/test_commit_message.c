@@ -1,5 +1,5 @@
 /* The steps of a commit, and the questions to a leader. */
-#include "wire/commit_message.h"
+#include "wire/transactions/commit_message.h"
 
 #include "assert_bytes.h"
 

@@ -1,5 +1,5 @@
 /* The two messages of a batched read. */
-#include "wire/compare_message.h"
+#include "wire/operations/compare_message.h"
 
 #include "base/limits.h"
 #include "message_body.h"

@@ -1,5 +1,5 @@
 /* The words of consensus and what an acceptor keeps: bytes and back, and no other bytes. */
-#include "wire/consensus_message.h"
+#include "wire/members/consensus_message.h"
 
 #include "message_body.h"
 

@@ -1,4 +1,4 @@
-#include "wire/detector_message.h"
+#include "wire/links/detector_message.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

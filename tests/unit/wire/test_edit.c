@@ -1,4 +1,4 @@
-#include "wire/edit.h"
+#include "wire/operations/edit.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* The flags and the messages of keyspace notifications. */
-#include "wire/event_message.h"
+#include "wire/events/event_message.h"
 
 #include "message_body.h"
 

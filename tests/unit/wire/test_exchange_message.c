@@ -1,5 +1,5 @@
 /* The messages of an exchange: bytes and back, and no other bytes. */
-#include "wire/exchange_message.h"
+#include "wire/repair/exchange_message.h"
 
 #include "message_body.h"
 

@@ -1,5 +1,5 @@
 /* The words of fences and of the reaper: bytes and back, and no other bytes. */
-#include "wire/fence_message.h"
+#include "wire/repair/fence_message.h"
 
 #include "message_body.h"
 

@@ -1,5 +1,5 @@
 /* The messages of filling: bytes and back, and no other bytes. */
-#include "wire/filling_message.h"
+#include "wire/repair/filling_message.h"
 
 #include "message_body.h"
 #include "wire/message.h"

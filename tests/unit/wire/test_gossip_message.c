@@ -1,5 +1,5 @@
 /* The words of gossip: bytes and back, and no other bytes. */
-#include "wire/gossip_message.h"
+#include "wire/members/gossip_message.h"
 
 #include "message_body.h"
 

@@ -1,5 +1,5 @@
 /* What transactions and the holders of their keys tell each other: bytes and back, and no other bytes. */
-#include "wire/group_message.h"
+#include "wire/transactions/group_message.h"
 
 #include "wire/operation.h"
 

@@ -1,5 +1,5 @@
 /* Changes and images of logs. Replicas store these bytes, so a later release must go on reading them. */
-#include "wire/log_format.h"
+#include "wire/log/log_format.h"
 
 #include "assert_bytes.h"
 

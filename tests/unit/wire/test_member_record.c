@@ -1,5 +1,5 @@
 /* A member's record and lists of addresses: bytes and back, and no other bytes. */
-#include "wire/member_record.h"
+#include "wire/members/member_record.h"
 
 #include <stdarg.h>
 #include <stddef.h>

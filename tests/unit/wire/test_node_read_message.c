@@ -1,5 +1,5 @@
 /* The request for a locked collection's tree nodes, and the reader of the answer. */
-#include "wire/node_read_message.h"
+#include "wire/transactions/node_read_message.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* The pieces of a redo record: bytes and back, and no other bytes. */
-#include "wire/redo_message.h"
+#include "wire/transactions/redo_message.h"
 
 #include "base/limits.h"
 

@@ -1,4 +1,4 @@
-#include "wire/resp.h"
+#include "wire/resp/resp.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

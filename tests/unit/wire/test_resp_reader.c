@@ -1,4 +1,4 @@
-#include "wire/resp_reader.h"
+#include "wire/resp/resp_reader.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,4 +1,4 @@
-#include "wire/resp_writer.h"
+#include "wire/resp/resp_writer.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* Scripts and batches on their way to the owner of their first key: bytes and back, and no other bytes. */
-#include "wire/script_message.h"
+#include "wire/transactions/script_message.h"
 
 #include "ring/database.h"
 

@@ -1,5 +1,5 @@
 /* Shares of the keys: what comes back is what went out, and nothing else is taken. */
-#include "wire/share_message.h"
+#include "wire/operations/share_message.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

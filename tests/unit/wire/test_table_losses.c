@@ -1,5 +1,5 @@
 /* The times at which partitions lost their majority: none is forgotten, and all nodes end up with the same ones. */
-#include "wire/table_losses.h"
+#include "wire/repair/table_losses.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,9 +1,9 @@
 /* The table of users on its way, and as it is chosen: bytes and back, and no other bytes. */
-#include "wire/table_message.h"
+#include "wire/members/table_message.h"
 
 #include "base/limits.h"
 #include "message_body.h"
-#include "wire/consensus_message.h"
+#include "wire/members/consensus_message.h"
 
 static const uint8_t ids[3 * sizeof(struct node_id)] = {1, 2, 3};
 

@@ -1,7 +1,7 @@
 #include "wire/tagged.h"
 
 #include "message_body.h"
-#include "wire/member_record.h"
+#include "wire/members/member_record.h"
 #include "wire/message.h"
 
 static void fields_are_found_among_unknown_ones(void **state) {

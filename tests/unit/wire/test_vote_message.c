@@ -1,5 +1,5 @@
 /* Ballots and votes. */
-#include "wire/vote_message.h"
+#include "wire/log/vote_message.h"
 
 #include "message_body.h"
 

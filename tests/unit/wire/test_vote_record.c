@@ -1,5 +1,5 @@
 /* Vote records and log records. Replicas store these bytes, so a later release must go on reading them. */
-#include "wire/vote_record.h"
+#include "wire/log/vote_record.h"
 
 #include "assert_bytes.h"
 

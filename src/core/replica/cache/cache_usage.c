@@ -2,7 +2,7 @@
 
 #include "links/lane.h"
 #include "shared/shard_state.h"
-#include "wire/eviction_message.h"
+#include "wire/repair/eviction_message.h"
 
 enum {
     SAMPLES = 10,

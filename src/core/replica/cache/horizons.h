@@ -13,7 +13,7 @@
 #define GRAMME_CORE_REPLICA_CACHE_HORIZONS_H
 
 #include "version/object.h"
-#include "wire/eviction_message.h"
+#include "wire/repair/eviction_message.h"
 
 struct shard;
 

@@ -10,7 +10,7 @@
 #define GRAMME_CORE_REPLICA_CACHE_MISSED_EVICTIONS_H
 
 #include "shared/shard_state.h"
-#include "wire/region_message.h"
+#include "wire/regions/region_message.h"
 
 /* At the target: appends the key to the list if the question asks for it. */
 void missed_evictions_list(struct shard *shard, struct buffer *list, struct view key, struct view object,

@@ -8,7 +8,7 @@
 #include "replica/unsynced_batches.h"
 #include "shared/repair_space.h"
 #include "shared/shard_state.h"
-#include "wire/catch_up_message.h"
+#include "wire/repair/catch_up_message.h"
 
 enum {
     GRACE_MS = 3,

@@ -7,7 +7,7 @@
 #include "replica/label.h"
 #include "shared/cleanup.h"
 #include "shared/shard_state.h"
-#include "wire/staged_record.h"
+#include "wire/transactions/staged_record.h"
 
 /* The store never refuses tree nodes, so this is what keeps a transfer from outrunning the disk. */
 enum { UNWRITTEN_APPENDS_MAX = 2 };

@@ -8,18 +8,18 @@
  * one is discarded two garbage-collection epochs after its lease has ended.
  *
  * A crash leaves nothing of a tree that is not DURABLE but nodes for the sweep (repair/node_sweep.h). A log entry may
- * name a DURABLE tree, whose header is in a record among the partition's nodes (wire/staged_record.h).
+ * name a DURABLE tree, whose header is in a record among the partition's nodes (wire/transactions/staged_record.h).
  *
  * Invariants:
  * - A write that installs a staged tree is applied with the complete tree, or not at all, unless every replica has lost
- *   the tree (coordinator/tree_search.h).
+ *   the tree (coordinator/log/tree_search.h).
  * - A DURABLE tree stays for as long as a log has an entry that names it, or can get one. Such an entry, and the locks
  *   that come before it, hold back their garbage-collection epoch, and the last append was sent under those locks. */
 #ifndef GRAMME_CORE_REPLICA_COLLECTIONS_STAGING_H
 #define GRAMME_CORE_REPLICA_COLLECTIONS_STAGING_H
 
 #include "replica/collections/collections.h"
-#include "wire/transfer_message.h"
+#include "wire/transactions/transfer_message.h"
 
 /* Names the records of durable trees. The generation of a tree is odd. */
 enum { STAGING_GENERATION = 2 };

@@ -5,7 +5,7 @@
 #include "replica/hints/hint_count.h"
 #include "replica/sync/trees.h"
 #include "shared/shard_state.h"
-#include "wire/fence_message.h"
+#include "wire/repair/fence_message.h"
 
 static uint8_t *entry_of(const struct shard *shard, struct view key) {
     return &shard->deferred_hints->epochs[trees_place(shard, key) % sizeof(shard->deferred_hints->epochs)];

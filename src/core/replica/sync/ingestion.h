@@ -10,7 +10,7 @@
 
 #include "replica/replica.h"
 #include "shared/alarm.h"
-#include "wire/filling_message.h"
+#include "wire/repair/filling_message.h"
 
 struct ingestion {
     struct partition partition;

@@ -1,5 +1,5 @@
 /* Tracks whether this replica may be *behind*: it has lost nothing, but writes were acknowledged without it. Its copy
- * still counts towards any quorum, but a read should not rely on that copy alone (coordinator/read.h).
+ * still counts towards any quorum, but a read should not rely on that copy alone (coordinator/reads/read.h).
  *
  * A replica may be behind its peers after a start, a pause, a membership change, the loss of contact with a node of its
  * region, a write that it has refused, or a coordinator's notice of a write that was not sent.

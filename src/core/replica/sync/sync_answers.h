@@ -7,7 +7,7 @@
 #include "base/pool.h"
 #include "shared/hash_tree.h"
 #include "shared/origin.h"
-#include "wire/region_message.h"
+#include "wire/regions/region_message.h"
 
 struct shard;
 

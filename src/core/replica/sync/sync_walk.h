@@ -15,7 +15,7 @@
 #include "ring/regional_key.h"
 #include "shared/completions.h"
 #include "shared/hash_tree.h"
-#include "wire/region_message.h"
+#include "wire/regions/region_message.h"
 
 enum {
     SYNC_SCAN_BYTES = 1024 * 1024,

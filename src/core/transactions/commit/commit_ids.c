@@ -1,6 +1,6 @@
 #include "transactions/commit/commit_ids.h"
 
-#include "coordinator/attempts.h"
+#include "coordinator/log/attempts.h"
 #include "shared/shard_state.h"
 
 struct commits {

@@ -1,6 +1,6 @@
-/* One shard's part in a commit poll (wire/commit_poll.h). A backup pauses commits while the nodes open their snapshots,
- * so that it has each transaction whole or not at all (store/backup_cut.h). Fallback nodes also keep their delivered
- * hints meanwhile, because a write that moves between two nodes could be in neither snapshot.
+/* One shard's part in a commit poll (wire/transactions/commit_poll.h). A backup pauses commits while the nodes open
+ * their snapshots, so that it has each transaction whole or not at all (store/backup_cut.h). Fallback nodes also keep
+ * their delivered hints meanwhile, because a write that moves between two nodes could be in neither snapshot.
  *
  * A pause only makes it likely that nothing commits. It ends by itself, and a transaction that has used half of its
  * time ignores it, so no client gets an error because of a backup. The backup finds out from the fingerprints.
@@ -11,7 +11,7 @@
 #ifndef GRAMME_CORE_TRANSACTIONS_COMMIT_COMMIT_PAUSE_H
 #define GRAMME_CORE_TRANSACTIONS_COMMIT_COMMIT_PAUSE_H
 
-#include "wire/commit_poll.h"
+#include "wire/transactions/commit_poll.h"
 
 struct shard;
 struct transaction;

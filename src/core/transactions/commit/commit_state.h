@@ -4,10 +4,10 @@
 
 #include "base/identity.h"
 #include "base/list.h"
-#include "coordinator/write_obstacle.h"
+#include "coordinator/locks/write_obstacle.h"
 #include "transactions/commit/redo.h"
 #include "version/clock.h"
-#include "wire/commit_message.h"
+#include "wire/transactions/commit_message.h"
 
 struct transaction_key;
 
@@ -52,7 +52,7 @@ struct transaction_commit {
     struct transaction_key *first; /* the first key of the first partition */
     bool publishes;                /* its locks last until its messages are published */
     bool names_read_keys;          /* in its prepared entries, which lock them until the outcome */
-    bool needs_copies;             /* a changed key does (coordinator/extra_copies.h) */
+    bool needs_copies;             /* a changed key does (coordinator/log/extra_copies.h) */
     bool has_eventual_change;      /* a changed key is not linearizable */
     bool has_replaced_expired;     /* the delta of `expired` has been sent to its leader */
     bool needs_sync;               /* a changed key has `durability sync` */

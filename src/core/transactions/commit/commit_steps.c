@@ -3,7 +3,7 @@
 #include "base/mutant.h"
 #include "base/sort.h"
 #include "consensus/log.h"
-#include "coordinator/region_choice.h"
+#include "coordinator/regions/region_choice.h"
 #include "links/progress.h"
 #include "routing/router.h"
 #include "shared/shard_state.h"

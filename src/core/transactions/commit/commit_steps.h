@@ -4,7 +4,7 @@
 #define GRAMME_CORE_TRANSACTIONS_COMMIT_COMMIT_STEPS_H
 
 #include "transactions/transaction_keys.h"
-#include "wire/commit_message.h"
+#include "wire/transactions/commit_message.h"
 
 /* A partition is represented by its first key. Returns the first one after `previous`, or NULL. */
 struct transaction_key *commit_steps_next_partition(const struct transaction *transaction,

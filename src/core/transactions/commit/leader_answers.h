@@ -1,4 +1,4 @@
-/* Answers OPERATION_ASK_LEADER (wire/commit_message.h), after an election if the partition needs one. */
+/* Answers OPERATION_ASK_LEADER (wire/transactions/commit_message.h), after an election if the partition needs one. */
 #ifndef GRAMME_CORE_TRANSACTIONS_COMMIT_LEADER_ANSWERS_H
 #define GRAMME_CORE_TRANSACTIONS_COMMIT_LEADER_ANSWERS_H
 

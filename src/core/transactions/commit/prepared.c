@@ -2,7 +2,7 @@
 
 #include "base/mutant.h"
 #include "consensus/logs.h"
-#include "coordinator/agreement.h"
+#include "coordinator/log/agreement.h"
 #include "coordinator/lifecycle.h"
 #include "routing/leader_questions.h"
 

@@ -18,7 +18,7 @@
 
 #include "base/figure.h"
 #include "consensus/leader.h"
-#include "wire/commit_message.h"
+#include "wire/transactions/commit_message.h"
 
 /* A prepared entry counts as stuck after this long. */
 enum { STUCK_TRANSACTION_MS = 5000 };

@@ -8,7 +8,7 @@
  *                       nobody waits         |
  *                                            +--it never will--> dropped everywhere
  *
- * Each delta is merged by its key's coordinator (coordinator/merge_write.h).
+ * Each delta is merged by its key's coordinator (coordinator/writes/merge_write.h).
  *
  * A large collection that replaces a key is too large for a record (transfer.h). The record of such a RENAME has only
  * the deletion of the source, on the condition that the destination was written.
@@ -26,7 +26,7 @@
 #include "base/pool.h"
 #include "shared/alarm.h"
 #include "shared/origin.h"
-#include "wire/redo_message.h"
+#include "wire/transactions/redo_message.h"
 
 struct redo;
 

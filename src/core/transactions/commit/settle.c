@@ -1,16 +1,16 @@
 #include "transactions/commit/settle.h"
 
-#include "coordinator/commit.h"
+#include "coordinator/quorums/commit.h"
 #include "coordinator/lifecycle.h"
-#include "coordinator/locks.h"
-#include "coordinator/merge_write.h"
-#include "coordinator/participants.h"
+#include "coordinator/locks/locks.h"
+#include "coordinator/writes/merge_write.h"
+#include "coordinator/quorums/participants.h"
 #include "members/flush.h"
 #include "replica/collections/collections.h"
 #include "replica/collections/staging.h"
 #include "replica/unsynced_batches.h"
 #include "transactions/execution/drafts.h"
-#include "wire/group_message.h"
+#include "wire/transactions/group_message.h"
 #include "wire/limit_errors.h"
 
 /* ---- unlocking ---- */

@@ -1,7 +1,8 @@
 /* Serves OPERATION_SETTLE, which ends a transaction's locks in one partition without its log (locks.h).
  *
- * A sloppy transfer also brings the delta of its destination (wire/key_delta.h), because no redo record can hold the
- * staged tree that the delta names. That key is written to W nodes before the answer, and the others are unlocked.
+ * A sloppy transfer also brings the delta of its destination (wire/transactions/key_delta.h), because no redo record
+ * can hold the staged tree that the delta names. That key is written to W nodes before the answer, and the others are
+ * unlocked.
  *
  * Invariants:
  * - Nothing is written if one of the locks is broken, or if a flush could delete some of the key's writes but not all.

@@ -1,9 +1,9 @@
 #include "transactions/commit/transaction_commit.h"
 
-#include "coordinator/key_queues.h"
-#include "coordinator/commit.h"
+#include "coordinator/deadlines/key_queues.h"
+#include "coordinator/quorums/commit.h"
 #include "routing/router.h"
-#include "coordinator/write_scope.h"
+#include "coordinator/regions/write_scope.h"
 #include "links/progress.h"
 #include "members/flush.h"
 #include "regions/shipping.h"

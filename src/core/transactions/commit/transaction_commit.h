@@ -30,7 +30,7 @@
 #define GRAMME_CORE_TRANSACTIONS_COMMIT_TRANSACTION_COMMIT_H
 
 #include "transactions/transaction_keys.h"
-#include "wire/group_message.h"
+#include "wire/transactions/group_message.h"
 
 void transaction_commit_reset(struct shard *shard, struct transaction *transaction);
 void transaction_commit_note_lock(const struct shard *shard, struct transaction_key *key,

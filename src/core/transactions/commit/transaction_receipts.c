@@ -1,6 +1,6 @@
 #include "transactions/commit/transaction_receipts.h"
 
-#include "coordinator/attempts.h"
+#include "coordinator/log/attempts.h"
 #include "shared/shard_state.h"
 #include "transactions/transaction_group.h"
 
@@ -32,7 +32,7 @@ static void add_receipt(struct shard *shard, const struct transaction *transacti
         body.messages = blob_view(&transaction->published);
     }
     /* Only this node can wait until the other regions have the keys that were left unchanged (no_op_keys.h), or
-     * until the extra copies are made (coordinator/extra_copies.h). */
+     * until the extra copies are made (coordinator/log/extra_copies.h). */
     receipt_add(&shard->attempts->receipts, &shard->attempts->field, attempt,
                 transaction->unconfirmed == NULL && !transaction->commit.needs_copies ? &body : NULL);
 }

@@ -2,8 +2,8 @@
 
 #include "orset/staged.h"
 #include "wire/limit_errors.h"
-#include "wire/restore_message.h"
-#include "wire/transfer_message.h"
+#include "wire/operations/restore_message.h"
+#include "wire/transactions/transfer_message.h"
 
 struct result draft_apply(struct draft *draft, const struct operation *operation, const struct apply_env *env) {
     struct install_request install;

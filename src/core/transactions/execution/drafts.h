@@ -3,7 +3,7 @@
 #define GRAMME_CORE_TRANSACTIONS_EXECUTION_DRAFTS_H
 
 #include "apply/apply.h"
-#include "wire/key_delta.h"
+#include "wire/transactions/key_delta.h"
 
 /* Like apply(), but it also takes an OPERATION_INSTALL. That clears the key, and gives it the type and the TTL of a
  * staged tree. Each replica adds the tree itself when it merges the delta. */

@@ -1,8 +1,8 @@
 #include "transactions/execution/execution.h"
 
 #include "consensus/expiry_time.h"
-#include "coordinator/long_reads.h"
-#include "coordinator/no_ops.h"
+#include "coordinator/reads/long_reads.h"
+#include "coordinator/regions/no_ops.h"
 #include "queues/woken_clients.h"
 #include "replica/key_version.h"
 #include "shared/shard_state.h"
@@ -12,7 +12,7 @@
 #include "transactions/execution/drafts.h"
 #include "transactions/transaction_group.h"
 #include "wire/limit_errors.h"
-#include "coordinator/large_writes.h"
+#include "coordinator/writes/large_writes.h"
 
 enum { KEPT_BUFFER_BYTES = 64 * 1024, WRITE_OVERHEAD_BYTES = 16 };
 
@@ -269,7 +269,7 @@ struct result execution_apply_to_key(struct execution *execution, const struct o
 
 /* ---- questions to the cluster ---- */
 
-enum { QUESTION_MARK = 0xff /* no OPERATION_LIST begins so (wire/listing_message.h) */ };
+enum { QUESTION_MARK = 0xff /* no OPERATION_LIST begins so (wire/operations/listing_message.h) */ };
 
 bool execution_question_decode(struct view bytes, struct operation *ret_question) {
     struct reader reader = reader_of(bytes);

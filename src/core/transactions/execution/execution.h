@@ -23,7 +23,7 @@ struct execution_key {
     struct draft copy;
     uint64_t absent_since; /* at the lock holder (replica/absences.h) */
     size_t *written_bytes; /* counts the operations that change the copy; may be NULL */
-    bool has_no_op;        /* coordinator/no_ops.h */
+    bool has_no_op;        /* coordinator/regions/no_ops.h */
     bool has_remote_nodes; /* locked_nodes.h */
     enum blocked_clients blocked;
     /* Set by execution_add_key(): */
@@ -102,7 +102,7 @@ struct execution {
     struct arena memory; /* for the run and its host, until execution_forget() */
     struct execution_run run;
     struct buffer reply;
-    struct buffer published; /* a series of messages (wire/publish_message.h) */
+    struct buffer published; /* a series of messages (wire/events/publish_message.h) */
     struct buffer refusal;   /* the text of an error */
     struct run_events events;
 };

@@ -3,7 +3,7 @@
 #include "base/sort.h"
 #include "replica/collections/tree_nodes.h"
 #include "shared/shard_state.h"
-#include "wire/node_read_message.h"
+#include "wire/transactions/node_read_message.h"
 
 enum { SLOTS_MIN = 16 };
 

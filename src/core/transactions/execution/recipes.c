@@ -10,8 +10,8 @@
 #include "types/element_cost.h"
 #include "types/recipe.h"
 #include "wire/limit_errors.h"
-#include "wire/restore_message.h"
-#include "wire/transfer_message.h"
+#include "wire/operations/restore_message.h"
+#include "wire/transactions/transfer_message.h"
 
 struct recipe_budget {
     size_t cost_max; /* of listed_element_cost(), for the elements that it reads, and again for those that it writes */

@@ -3,7 +3,7 @@
 #ifndef GRAMME_CORE_TRANSACTIONS_EXECUTION_RUN_EVENTS_H
 #define GRAMME_CORE_TRANSACTIONS_EXECUTION_RUN_EVENTS_H
 
-#include "wire/event_message.h"
+#include "wire/events/event_message.h"
 
 struct run_events {
     uint32_t flags; /* of `notify-keyspace-events` when the run began; 0: nothing is collected */

@@ -1,9 +1,9 @@
 #include "transactions/execution/single_key.h"
 
-#include "coordinator/commit.h"
-#include "coordinator/large_writes.h"
+#include "coordinator/quorums/commit.h"
+#include "coordinator/writes/large_writes.h"
 #include "coordinator/lifecycle.h"
-#include "coordinator/participants.h"
+#include "coordinator/quorums/participants.h"
 #include "queues/waits.h"
 #include "replica/absences.h"
 #include "transactions/execution/runners.h"

@@ -1,9 +1,9 @@
 #include "transactions/execution/snapshots.h"
 
-#include "coordinator/key_lock.h"
-#include "coordinator/large_writes.h"
-#include "coordinator/locks.h"
-#include "coordinator/region_choice.h"
+#include "coordinator/locks/key_lock.h"
+#include "coordinator/writes/large_writes.h"
+#include "coordinator/locks/locks.h"
+#include "coordinator/regions/region_choice.h"
 #include "links/lane.h"
 #include "members/flush.h"
 #include "replica/change_times.h"

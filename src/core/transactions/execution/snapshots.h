@@ -4,9 +4,10 @@
  *     VALID --a key is held, or it or its tree has changed--> OUTDATED: submitted again, the second time with locks
  *       +--it writes or publishes, or a read proves nothing--> NEEDS_LOCKS: it is submitted again, with locks
  *
- * A writer holds all its locks before it stores any key. A read waits for its key's lock (coordinator/key_lock.h),
- * so a snapshot that has one of the writer's keys also gets the others, or finds them changed. That wait is limited.
- * A read proves nothing if it says that its key is held, or if it may have stopped waiting for the key's coordinator.
+ * A writer holds all its locks before it stores any key. A read waits for its key's lock
+ * (coordinator/locks/key_lock.h), so a snapshot that has one of the writer's keys also gets the others, or finds them
+ * changed. That wait is limited. A read proves nothing if it says that its key is held, or if it may have stopped
+ * waiting for the key's coordinator.
  *
  * Invariants:
  * - Outside a rehearsal, a program sees a key only after its read has been validated.

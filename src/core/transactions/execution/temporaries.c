@@ -5,7 +5,7 @@
 #include "shared/shard_state.h"
 #include "types/collection.h"
 #include "types/recipe.h"
-#include "wire/transfer_message.h"
+#include "wire/transactions/transfer_message.h"
 #include "wire/limit_errors.h"
 
 enum { INDEX_BYTES_PER_ELEMENT = 64 };

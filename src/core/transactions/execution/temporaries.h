@@ -15,7 +15,7 @@
 #include "transactions/execution/execution.h"
 #include "types/element_source.h"
 
-/* `elements` is a list of wire/transfer_message.h with `count` entries. */
+/* `elements` is a list of wire/transactions/transfer_message.h with `count` entries. */
 struct stored_result {
     enum value_type kind;
     struct view elements;

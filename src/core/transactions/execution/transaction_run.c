@@ -12,7 +12,7 @@
 #include "transactions/execution/transfer.h"
 #include "transactions/commit/one_round.h"
 #include "transactions/execution/own_copies.h"
-#include "coordinator/locks.h"
+#include "coordinator/locks/locks.h"
 #include "replica/collections/collection_work.h"
 #include "replica/replica.h"
 

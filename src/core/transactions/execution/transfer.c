@@ -1,18 +1,18 @@
 #include "transactions/execution/transfer.h"
 
 #include "apply/apply_collection.h"
-#include "coordinator/region_choice.h"
+#include "coordinator/regions/region_choice.h"
 #include "routing/router.h"
-#include "coordinator/transfer_steps.h"
+#include "coordinator/locks/transfer_steps.h"
 #include "links/lane.h"
 #include "orset/part.h"
 #include "transactions/transaction_table.h"
 #include "transactions/execution/transfer_sources.h"
 #include "version/shown.h"
 #include "wire/limit_errors.h"
-#include "wire/restore_message.h"
-#include "wire/transfer_message.h"
-#include "coordinator/write_scope.h"
+#include "wire/operations/restore_message.h"
+#include "wire/transactions/transfer_message.h"
+#include "coordinator/regions/write_scope.h"
 
 enum {
     PATIENCE_MS_MIN = 2000, /* for one answer, and for any progress */

@@ -3,7 +3,7 @@
 #include "orset/keys.h"
 #include "shared/shard_state.h"
 #include "types/element_cost.h"
-#include "wire/transfer_message.h"
+#include "wire/transactions/transfer_message.h"
 
 /* A source that is read in full is limited like a reply that has this many bytes for each element besides its own. */
 enum { WHOLE_ELEMENT_BYTES = 24, USUAL_ELEMENT_BYTES = 64 };

@@ -13,7 +13,7 @@ struct shard;
 struct transfer_source {
     uint32_t lock;        /* its place among the transfer's locks */
     enum value_type kind; /* TOMBSTONE: the key does not exist */
-    uint64_t version;     /* coordinator/transfer_steps.h */
+    uint64_t version;     /* coordinator/locks/transfer_steps.h */
     uint64_t count;       /* an estimate */
     uint64_t rank;        /* of the next element to read */
     uint32_t slice_cost;
