@@ -73,11 +73,19 @@ static struct feed_cursor *cursor_of(struct shard *shard, struct deliveries *del
     return &deliveries->cursors[feed][origin.value];
 }
 
+/* A sequencer that was paused can pass on a publication from before its origin's restart. */
+static bool is_of_ended_run(const struct shard *shard, const struct feed_cursor *cursor, uint64_t run,
+                            struct member_index origin) {
+    const uint64_t known_run =
+        member_index_equal(origin, shard->self) ? shard->options.run : shard->peers[origin.value].run;
+    return run == cursor->previous_run && run != cursor->run && run != known_run;
+}
+
 /* Returns false for a probe, a duplicate, and a publication that must wait for an earlier one to be sent again. */
 static bool advance_cursor(struct shard *shard, struct feed_cursor *cursor, enum feed_kind feed,
                            const struct feed_position *position) {
     if (cursor->run != position->run) {
-        *cursor = (struct feed_cursor){.run = position->run};
+        *cursor = (struct feed_cursor){.run = position->run, .previous_run = cursor->run};
     }
     if (cursor->number < position->settled) {
         cursor->number = position->settled;
@@ -110,6 +118,9 @@ void deliveries_begin(struct shard *shard, struct deliveries *deliveries, const 
         return; /* the new member will send it again */
     }
     struct feed_cursor *cursor = cursor_of(shard, deliveries, message->feed, origin);
+    if (is_of_ended_run(shard, cursor, position->run, origin)) {
+        return;
+    }
     const bool is_next = advance_cursor(shard, cursor, message->feed, position);
     const bool wants_answer = is_next && message->feed == FEED_MESSAGES;
     cursor->owes_receipt |= !wants_answer && !member_index_equal(origin, shard->self);

@@ -14,6 +14,7 @@
 /* How far this node has got in a member's feed. */
 struct feed_cursor {
     uint64_t run;
+    uint64_t previous_run;
     uint64_t number;
     bool owes_receipt;
 };
