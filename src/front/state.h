@@ -116,6 +116,7 @@ struct flight {
     size_t reserved_bytes;       /* for its result (postponed.h) */
     uint64_t claim;              /* for a write that has turned out to be large */
     struct instant postponed_at; /* first; 0: never */
+    uint32_t postponements;
 };
 
 /* Starts as zero. */

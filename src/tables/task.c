@@ -303,17 +303,20 @@ static bool reserve_write(void *self, uint64_t token, size_t bytes) {
     return reserve_at_once(submission, false);
 }
 
-/* A read can be postponed again, unless its result is so large that it always would be. */
+/* A read can be postponed again, unless its result is so large that it always would be, here or at its leader. */
 static bool lacks_reservation(void *self, uint64_t token) {
+    enum { POSTPONEMENTS_MAX = 8 };
     const struct scheduler *scheduler = self;
     const struct submission *submission = submission_of(token);
     return !submission->has_reservation ||
-           (submission->needs.write_bytes == 0 && submission->needs.result_bytes <= scheduler->budget->transit_bytes);
+           (submission->needs.write_bytes == 0 && submission->postponements <= POSTPONEMENTS_MAX &&
+            submission->needs.result_bytes <= scheduler->budget->transit_bytes);
 }
 
 static bool postpone(void *self, uint64_t token, const struct operation *operation, size_t bytes) {
     struct submission *submission = submission_of(token);
     (void)self, (void)operation;
+    submission->postponements++;
     submission_unreserve(submission);
     submission->needs = submission_needs_for(submission, bytes);
     block(submission);
@@ -477,6 +480,7 @@ void task_submit(struct task *task, struct submission *submissions, size_t count
         submissions[i].link = (struct list_node){0};
         submissions[i].claim = 0;
         submissions[i].has_reservation = false;
+        submissions[i].postponements = 0;
         submissions[i].result = in_doubt;
         unfinished[i] = &submissions[i];
     }

@@ -68,6 +68,7 @@ struct submission {
     struct memory_needs needs;
     uint64_t claim; /* for `needs.write_bytes` (core/api.h) */
     bool has_reservation;
+    uint32_t postponements;
     uint32_t window_ns;
 };
 

@@ -139,6 +139,13 @@ static enum postponed_kind kind_of(const struct operation *operation) {
     return operation_is_read(operation) ? POSTPONED_READ : only_deletes ? POSTPONED_DELETE : POSTPONED_WRITE;
 }
 
+/* A result may be too large for the share of results in transit (coordinator/reads/large_reads.h). That share can be
+ * smaller at the key's leader, which then postpones the read every time. */
+static bool read_needs_claim(const struct front *front, const struct flight *flight, size_t bytes) {
+    enum { POSTPONEMENTS_MAX = 8 };
+    return bytes > front->options.memory->transit_bytes || flight->postponements > POSTPONEMENTS_MAX;
+}
+
 bool postponed_add(struct front *front, uint64_t token, const struct operation *operation, size_t bytes,
                    struct instant now) {
     struct flight *flight = flight_find(&front->flights, token);
@@ -148,7 +155,8 @@ bool postponed_add(struct front *front, uint64_t token, const struct operation *
         return false;
     }
     (void)postponed_release(front, flight);
-    if (kind == POSTPONED_READ ? bytes > front->options.memory->transit_bytes : !is_covered(flight->pending, bytes)) {
+    flight->postponements++;
+    if (kind == POSTPONED_READ ? read_needs_claim(front, flight, bytes) : !is_covered(flight->pending, bytes)) {
         core_release_room(front->port.core, &flight->pending->room.claim);
     }
     flight->postponed_at = flight->postponed_at.ns != 0 ? flight->postponed_at : now;
@@ -195,8 +203,7 @@ static void release_later_claims(struct front *front, const struct pending *pend
     }
 }
 
-/* An operation claims its room last, because it must not wait for anything else while it has a claim. A read needs one
- * if its result is too large for the share of results in transit (coordinator/reads/large_reads.h). */
+/* An operation claims its room last, because it must not wait for anything else while it has a claim. */
 static bool may_repeat(struct front *front, struct flight *flight, const struct postponed *postponed) {
     const bool is_read = postponed->kind == POSTPONED_READ;
     if (!is_read && is_covered(flight->pending, postponed->bytes)) {
@@ -210,7 +217,7 @@ static bool may_repeat(struct front *front, struct flight *flight, const struct 
         core_release_room(front->port.core, &flight->claim);
         return false;
     }
-    if (is_read && postponed->bytes <= front->options.memory->transit_bytes) {
+    if (is_read && !read_needs_claim(front, flight, postponed->bytes)) {
         return true;
     }
     if (flight->claim == 0) {

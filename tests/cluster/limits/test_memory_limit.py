@@ -49,6 +49,15 @@ def test_many_clients_send_a_part_of_a_command():
         assert node.ask("SET", "small", "value") == "OK"
 
 
+def test_a_node_reads_a_large_value_from_a_node_with_less_memory():
+    limits = {0: {"memory-limit": "1gb"}, 1: {"memory-limit": "128mb"}}
+    with Cluster(2, settings={"replicas": 1}, node_settings=limits) as cluster:
+        large = cluster.nodes[0]
+        for key in "abcd":
+            assert large.ask("SET", key, VALUE[:5 * MIB]) == "OK"
+            assert large.ask("STRLEN", key) == 5 * MIB
+
+
 def test_a_command_that_could_never_fit_is_refused():
     writes = [["SET", number, VALUE[:6 * MIB]] for number in range(3)]
     with bounded_cluster(1, replicas=1) as cluster, cluster.nodes[0].connect() as client:
