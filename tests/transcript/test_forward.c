@@ -1,6 +1,8 @@
 /* Forwarding: a node that owns no replica of the key sends the operation once to the best owner in reach (Dynamo,
  * section 6.4; routing/router.h). A is outside, the owners are B, C and D. */
 #include "coordinator/request.h"
+#include "routing/relay_state.h"
+#include "routing/router.h"
 #include "core_harness.h"
 #include "links/lane.h"
 #include "links/progress.h"
@@ -299,6 +301,20 @@ static void the_time_limit_of_a_stand_in_counts_from_the_first_try(void **state)
     const struct request *request = CONTAINER_OF(list_first(&rig->shard->coordinator->active), struct request, active);
     assert_in_range(request_ends_at(rig->shard, request).ns, began.ns,
                     instant_after_ms(began, DEADLINES_MAX * rig->shard->options.deadline_ms).ns);
+    rig_free(rig);
+}
+
+static void an_operation_that_is_submitted_again_keeps_its_end(void **state) {
+    (void)state;
+    struct rig *rig = outside();
+    pass_ms(rig, 10000);
+    const struct operation read = {.kind = OPERATION_READ,
+                                   .key = rig_key_name(rig, "j"),
+                                   .deadline_ms = 4000,
+                                   .first_try = {shard_now(rig->shard).ns - 8 * NS_PER_S}};
+    router_route(rig->shard, &read, &(struct origin){.kind = ORIGIN_NOBODY});
+    const struct relay *relay = CONTAINER_OF(list_first(&rig->shard->router->active), struct relay, active);
+    assert_int_equal(relay_left_ms(rig->shard, relay), 2000); /* of eleven seconds, and the last one is kept free */
     rig_free(rig);
 }
 
@@ -661,6 +677,7 @@ int main(void) {
         cmocka_unit_test(a_target_that_cannot_take_part_is_passed_over),
         cmocka_unit_test(when_all_decline_this_node_stands_in),
         cmocka_unit_test(the_time_limit_of_a_stand_in_counts_from_the_first_try),
+        cmocka_unit_test(an_operation_that_is_submitted_again_keeps_its_end),
         cmocka_unit_test(with_no_owner_left_a_set_is_tried_once_more_by_a_fallback),
         cmocka_unit_test(a_decline_after_a_lost_try_is_no_certainty),
         cmocka_unit_test(a_doubt_is_handed_on),

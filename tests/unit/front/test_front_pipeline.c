@@ -28,8 +28,8 @@ static void test_order(void **state) {
     assert_true(session_is_idle(world->session));
 }
 
-/* The first read has used up most of a request's time, so the transaction that repeats the others gets little. */
-static void test_late_rereads_get_one_deadline(void **state) {
+/* The first read has used up most of a request's time, which the core must know when it repeats the others. */
+static void test_late_rereads_keep_their_first_try(void **state) {
     struct world *world = *state;
     const struct result recent = {.outcome = OUTCOME_DONE, .unchanged_us = 1};
     world->front->options.ordering = ORDERING_BULK;
@@ -41,7 +41,7 @@ static void test_late_rereads_get_one_deadline(void **state) {
     world->front->port.has_leaders = true;
     front_complete(world->front, world->held[0].token, &recent, world->now, world->wall, &world->arena);
     assert_int_equal(world->last.kind, OPERATION_PROGRAM);
-    assert_in_range(world->last.deadline_ms, 1, 1000);
+    assert_int_equal(world->last.first_try.ns, world->now.ns - 5 * NS_PER_S);
 }
 
 static void test_random_order(void **state) {
@@ -718,7 +718,7 @@ int main(void) {
         WORLD_TEST(test_close_while_waiting),
         WORLD_TEST(test_multi),
         WORLD_TEST(test_moved),
-        WORLD_TEST(test_late_rereads_get_one_deadline),
+        WORLD_TEST(test_late_rereads_keep_their_first_try),
         WORLD_TEST(test_multi_aborts),
         WORLD_TEST(test_multi_in_flight),
         WORLD_TEST(test_long_multi),

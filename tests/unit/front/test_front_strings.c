@@ -152,6 +152,7 @@ static void test_partial_failures(void **state) {
     ask(world, "EXISTS a b", "-ERR because\r\n");
     ask(world, "MSET b 2 b 3", "-ERR because\r\n");
     world->outcome = OUTCOME_INDOUBT;
+    world->detail = "";
     ask(world, "MSET a 1 b 2",
         "-INDOUBT the write may or may not have been applied: too few of the key's replicas confirmed it in time\r\n");
 }
