@@ -405,6 +405,11 @@ bool run_queue_is_full(const struct run_queue *queue) {
     return queue->clock != NULL && (queue->waiting.flows.size > 0 || !window_has_room(queue));
 }
 
+uint64_t run_queue_batch_max_ns(const struct run_queue *queue) {
+    return run_queue_is_full(queue) || queue->now->ns < queue->window.tight_until.ns ? queue->window.size_ns
+                                                                                     : UINT64_MAX;
+}
+
 void run_queue_hurry(struct run_queue *queue) {
     queue->is_stopping = true;
 }

@@ -128,6 +128,9 @@ bool run_queue_run_next(struct run_queue *queue);
 struct instant run_queue_deadline(const struct run_queue *queue);
 /* Whether further commands would have to wait. */
 bool run_queue_is_full(const struct run_queue *queue);
+/* The most work that should begin as one operation. A batch cannot be interrupted in other shards' queues, so it must
+ * fit into the window while other clients compete for that. */
+uint64_t run_queue_batch_max_ns(const struct run_queue *queue);
 /* Refuses what cannot start soon, because the node is stopping. */
 void run_queue_hurry(struct run_queue *queue);
 /* Whether commands have been waiting for most of the last three seconds. */

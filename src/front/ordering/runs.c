@@ -6,6 +6,7 @@
 #include "front/transactions/replies.h"
 #include "front/scripts/reports.h"
 #include "front/scripts/scripted.h"
+#include "wire/operations/operation_cost.h"
 
 enum {
     SCRIPT_WEIGHT = 8,                 /* a script counts as so many commands */
@@ -14,6 +15,7 @@ enum {
     SERIES_WITHOUT_RUN_MAX = 2,
     /* Commands that overlap in series of this length are cheaper without locks, in spite of the round trips. */
     LONG_SERIES_COMMANDS = 64,
+    WEIGHT_MAX_FLOOR = 32, /* shorter runs would spend most of their time on their commits */
 };
 
 /* The commands that could form a run. A *series* is a stretch of them that could overlap instead. */
@@ -103,6 +105,11 @@ static bool read_ahead(struct call *call, struct view *ahead) {
     return true;
 }
 
+static uint64_t weight_max_of(const struct session *session) {
+    const uint64_t batch_ns = session->flow.queue != NULL ? run_queue_batch_max_ns(session->flow.queue) : UINT64_MAX;
+    return min_u64(max_u64(batch_ns / COST_LOCK_NS, WEIGHT_MAX_FLOOR), RUN_COMMANDS_MAX);
+}
+
 /* A pipeline of reads is one series, and is not worth parsing twice. Returns false if the first two commands suggest
  * that, unless overlapping has just failed. */
 static bool find_candidates(const struct call *first, struct candidates *candidates) {
@@ -114,12 +121,13 @@ static bool find_candidates(const struct call *first, struct candidates *candida
     struct view ahead = view_slice(session->order.ahead, 0, size);
     struct call call = *first;
     const uint64_t followers_max = user_rate_allowance(first->front, session);
+    const uint64_t weight_max = weight_max_of(session);
     while (may_join(&call) && (candidates->key_mix |= call_key_mix(&call)) != KEYS_MIXED) {
         add_candidate(candidates, &call, start + size - ahead.size);
         if (!session->order.has_waited && candidates->count == 2 && candidates->series_count == 1) {
             return false;
         }
-        if (candidates->weight >= RUN_COMMANDS_MAX || candidates->count > followers_max || !read_ahead(&call, &ahead)) {
+        if (candidates->weight >= weight_max || candidates->count > followers_max || !read_ahead(&call, &ahead)) {
             break;
         }
     }
