@@ -19,7 +19,7 @@ def read_reply(file: BinaryIO) -> Any:
     if line.startswith(b"*"):
         return [read_reply(file) for _ in range(int(line[1:]))]
     if line.startswith(b"$") and int(line[1:]) >= 0:
-        return file.read(int(line[1:]) + 2)[:-2].decode()
+        return file.read(int(line[1:]) + 2)[:-2].decode(errors="replace")
     if not line or line.startswith(b"-"):
         raise RuntimeError(f"a command failed: {line!r}")
     return line

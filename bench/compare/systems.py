@@ -181,6 +181,11 @@ class Gramme(System):
         self._run([self.binary, "dev", "--nodes", str(len(self.ports)), "--data", os.path.join(self.folder, "data"),
                    "--base-port", str(self.ports[0]), *self.arguments])
 
+    def run_servers(self) -> None:
+        """Starts the nodes of a stopped cluster without `gramme dev`."""
+        for number in range(1, len(self.ports) + 1):
+            self._run([self.binary, "server", "--config", f"{self.folder}/data/node{number}/gramme.conf"])
+
     def is_ready(self):
         with open(os.path.join(self.folder, "log"), errors="replace") as file:
             if not any(line.strip() == "ready" for line in file):
