@@ -287,6 +287,29 @@ static void learn_usual_cost(struct flow *flow) {
     flow->usual_ns = latest_ns > 0 ? (flow->usual_ns + latest_ns) / 2 : flow->usual_ns;
 }
 
+static void note_start(const struct flow *flow) {
+    struct run_queue *queue = flow->queue;
+    if (flow->group != &queue->background) {
+        queue->rival_asked_at = queue->last_to_ask != flow ? queue->last_asked_at : queue->rival_asked_at;
+        queue->last_to_ask = flow;
+        queue->last_asked_at = *queue->now;
+    }
+}
+
+uint64_t flow_batch_max_ns(const struct flow *flow) {
+    const struct run_queue *queue = flow->queue;
+    if (queue == NULL || queue->clock == NULL) {
+        return UINT64_MAX;
+    }
+    const struct instant rival_at = queue->last_to_ask == flow ? queue->rival_asked_at : queue->last_asked_at;
+    const bool has_rivals = rival_at.ns != 0 && queue->now->ns < instant_after_ms(rival_at, QUIET_MS).ns;
+    return has_rivals || run_queue_is_full(queue) ? queue->window.size_ns : UINT64_MAX;
+}
+
+void flow_note_batch_cut(struct flow *flow) {
+    flow->queue->window.has_held_back = true;
+}
+
 bool flow_ask(struct flow *flow, enum flow_need need) {
     struct run_queue *queue = flow->queue;
     if (queue == NULL || queue->clock == NULL || flow_is_queued(flow)) {
@@ -307,6 +330,7 @@ bool flow_ask(struct flow *flow, enum flow_need need) {
     flow->need = need;
     if (need >= FLOW_STARTS) {
         learn_usual_cost(flow);
+        note_start(flow);
         flow->asked_at = *queue->now;
     }
     const bool passes = may_pass_window(flow);
@@ -403,11 +427,6 @@ void run_queue_tick(struct run_queue *queue) {
 
 bool run_queue_is_full(const struct run_queue *queue) {
     return queue->clock != NULL && (queue->waiting.flows.size > 0 || !window_has_room(queue));
-}
-
-uint64_t run_queue_batch_max_ns(const struct run_queue *queue) {
-    return run_queue_is_full(queue) || queue->now->ns < queue->window.tight_until.ns ? queue->window.size_ns
-                                                                                     : UINT64_MAX;
 }
 
 void run_queue_hurry(struct run_queue *queue) {

@@ -94,6 +94,8 @@ struct run_queue {
     struct fair_line ready, waiting;
     bool admits_next;           /* the two lines take turns */
     struct instant admitted_at; /* when the waiting line last moved */
+    const void *last_to_ask;    /* the client's flow that has last asked to start work; it may be gone */
+    struct instant last_asked_at, rival_asked_at; /* when it did, and when any other one did */
     struct work_window window;
     uint64_t started_ns;
     uint32_t operations, operations_max;
@@ -128,9 +130,6 @@ bool run_queue_run_next(struct run_queue *queue);
 struct instant run_queue_deadline(const struct run_queue *queue);
 /* Whether further commands would have to wait. */
 bool run_queue_is_full(const struct run_queue *queue);
-/* The most work that should begin as one operation. A batch cannot be interrupted in other shards' queues, so it must
- * fit into the window while other clients compete for that. */
-uint64_t run_queue_batch_max_ns(const struct run_queue *queue);
 /* Refuses what cannot start soon, because the node is stopping. */
 void run_queue_hurry(struct run_queue *queue);
 /* Whether commands have been waiting for most of the last three seconds. */
@@ -146,6 +145,12 @@ void flow_leave(struct flow *flow);
 void flow_abandon(struct flow *flow, bool only_reads);
 /* Replaces a guess of `usual_ns`. A waiting flow would otherwise stay behind later ones that cost just as much. */
 void flow_revise_cost(struct flow *flow, uint64_t usual_ns);
+
+/* The most work that the flow should begin as one operation. Nothing passes such a batch in the queues of other shards,
+ * so it must fit into the window unless the flow is this shard's only client. */
+uint64_t flow_batch_max_ns(const struct flow *flow);
+/* A batch was cut short for that reason. The window then grows if the shards have time, as when flows wait for it. */
+void flow_note_batch_cut(struct flow *flow);
 
 bool flow_ask(struct flow *flow, enum flow_need need);
 bool flow_slice_is_over(const struct flow *flow);

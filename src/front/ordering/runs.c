@@ -28,6 +28,7 @@ struct candidates {
     enum overlap overlap;  /* of the last series */
     struct view first_key; /* NULL data: none yet */
     bool has_several_keys;
+    bool is_cut; /* to fit into the window */
     unsigned key_mix;
 };
 
@@ -105,11 +106,6 @@ static bool read_ahead(struct call *call, struct view *ahead) {
     return true;
 }
 
-static uint64_t weight_max_of(const struct session *session) {
-    const uint64_t batch_ns = session->flow.queue != NULL ? run_queue_batch_max_ns(session->flow.queue) : UINT64_MAX;
-    return min_u64(max_u64(batch_ns / COST_LOCK_NS, WEIGHT_MAX_FLOOR), RUN_COMMANDS_MAX);
-}
-
 /* A pipeline of reads is one series, and is not worth parsing twice. Returns false if the first two commands suggest
  * that, unless overlapping has just failed. */
 static bool find_candidates(const struct call *first, struct candidates *candidates) {
@@ -121,13 +117,15 @@ static bool find_candidates(const struct call *first, struct candidates *candida
     struct view ahead = view_slice(session->order.ahead, 0, size);
     struct call call = *first;
     const uint64_t followers_max = user_rate_allowance(first->front, session);
-    const uint64_t weight_max = weight_max_of(session);
+    const uint64_t weight_max = max_u64(flow_batch_max_ns(&session->flow) / COST_LOCK_NS, WEIGHT_MAX_FLOOR);
     while (may_join(&call) && (candidates->key_mix |= call_key_mix(&call)) != KEYS_MIXED) {
         add_candidate(candidates, &call, start + size - ahead.size);
         if (!session->order.has_waited && candidates->count == 2 && candidates->series_count == 1) {
             return false;
         }
-        if (candidates->weight >= weight_max || candidates->count > followers_max || !read_ahead(&call, &ahead)) {
+        candidates->is_cut = candidates->weight >= weight_max && ahead.size > 0;
+        if (candidates->is_cut || candidates->weight >= RUN_COMMANDS_MAX || candidates->count > followers_max ||
+            !read_ahead(&call, &ahead)) {
             break;
         }
     }
@@ -204,6 +202,9 @@ bool run_begin(struct call *call) {
     session->order.single_until = candidates.end;
     if (!is_worthwhile) {
         return false;
+    }
+    if (candidates.is_cut) {
+        flow_note_batch_cut(&session->flow);
     }
     user_rate_pay(call->front, session, candidates.count - 1, candidates.end);
     struct survey survey = survey_begin(session->database);

@@ -391,12 +391,40 @@ static void names_that_clients_make_up_take_no_lasting_memory(void **state) {
     assert_int_equal(model.queue.groups_by_name.size, 0);
 }
 
+static void a_batch_is_unlimited_only_for_a_shards_only_client(void **state) {
+    (void)state;
+    const struct client *bulk = add_clients(1, "app", LIGHT_NS, 0);
+    pass_ms(50);
+    assert_true(flow_batch_max_ns(&bulk->flow) == UINT64_MAX);
+    struct client *quiet = add_clients(1, "app", LIGHT_NS, 0);
+    quiet->think_ns = NS_PER_S;
+    pass_ms(50);
+    assert_true(flow_batch_max_ns(&bulk->flow) == WINDOW_FIRST_NS);
+    pass_ms(100);
+    assert_true(flow_batch_max_ns(&bulk->flow) == UINT64_MAX);
+}
+
+static void batches_that_are_cut_widen_the_window_while_the_shards_have_time(void **state) {
+    (void)state;
+    model.disk_ns = NS_PER_MS;
+    struct client *clients = add_clients(2, "app", 10 * LIGHT_NS, 0);
+    pass_ms(200);
+    assert_true(flow_batch_max_ns(&clients->flow) == WINDOW_FIRST_NS);
+    for (int turn = 0; turn < 20; turn++) {
+        flow_note_batch_cut(&clients->flow);
+        pass_ms(10);
+    }
+    assert_in_range(flow_batch_max_ns(&clients->flow), 8 * WINDOW_FIRST_NS, 100 * WINDOW_FIRST_NS);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void) {
     const struct CMUnitTest tests[] = {
         TEST(a_light_client_passes_heavy_ones_and_nobody_is_refused),
         TEST(a_light_client_tightens_the_window_only_while_it_is_there),
+        TEST(a_batch_is_unlimited_only_for_a_shards_only_client),
+        TEST(batches_that_are_cut_widen_the_window_while_the_shards_have_time),
         TEST(a_newcomer_does_not_wait_for_a_whole_burst),
         TEST(half_done_commands_go_before_new_ones),
         TEST(a_few_bulk_loads_are_no_overload),
