@@ -1,6 +1,7 @@
 #include "rocksdb/generation.h"
 
 #include "base/heap.h"
+#include "base/limits.h"
 
 #include <stdlib.h>
 #include <sys/mman.h>
@@ -95,6 +96,12 @@ static uint32_t first_two(struct view key) {
     return (uint32_t)(key.size > 0 ? key.data[0] << 8 : 0) | (uint32_t)(key.size > 1 ? key.data[1] : 0);
 }
 
+/* A partition's keys, tree nodes, redo records and log lie PARTITION_COUNT_MOST apart. In one bucket, a scan of the
+ * keys would have to pass all the others. */
+static uint32_t bucket_of(uint32_t first_bytes) {
+    return (first_bytes + first_bytes / PARTITION_COUNT_MOST * (GENERATION_BUCKETS / 4)) % GENERATION_BUCKETS;
+}
+
 /* The slot with the key, or the free one where it belongs. */
 static uint32_t probe(const struct generation *generation, enum leaf_family family, struct view key, uint64_t hash,
                       struct leaf_entry *ret_entry, uint64_t *ret_slot) {
@@ -121,7 +128,7 @@ static void add_entry(struct generation *generation, const struct leaf_entry *en
     uint32_t at = probe(generation, entry->family, entry->key, hash, &before, &slot);
     atomic_store_explicit(&generation->slots[at], (hash & ~offset_mask) | offset, memory_order_release);
     if (slot == 0) {
-        _Atomic uint32_t *bucket = &generation->buckets[first_two(entry->key) % GENERATION_BUCKETS];
+        _Atomic uint32_t *bucket = &generation->buckets[bucket_of(first_two(entry->key))];
         generation->chains[at] = atomic_load_explicit(bucket, memory_order_relaxed);
         generation->key_count++;
         atomic_store_explicit(bucket, at + 1, memory_order_release);
@@ -197,10 +204,12 @@ void generation_each(const struct generation *generation, enum leaf_family famil
     uint32_t first = first_two(from);
     uint32_t last = to.size == 0 ? UINT16_MAX : first_two(to);
     last -= last > first && is_start_of_partition(family, to) ? 1 : 0;
-    uint32_t buckets = last - first < GENERATION_BUCKETS ? last - first + 1 : GENERATION_BUCKETS;
+    const bool is_wide =
+        last - first >= GENERATION_BUCKETS || first / PARTITION_COUNT_MOST != last / PARTITION_COUNT_MOST;
+    const uint32_t buckets = is_wide ? GENERATION_BUCKETS : last - first + 1;
     for (uint32_t i = 0; i < buckets; i++) {
-        uint32_t next =
-            atomic_load_explicit(&generation->buckets[(first + i) % GENERATION_BUCKETS], memory_order_acquire);
+        uint32_t next = atomic_load_explicit(&generation->buckets[(bucket_of(first) + i) % GENERATION_BUCKETS],
+                                             memory_order_acquire);
         uint64_t offsets[CHAIN_STEP];
         for (uint32_t count; (count = take_from_chain(generation, &next, offsets)) > 0;) {
             for (uint32_t nth = 0; nth < count; nth++) {

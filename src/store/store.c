@@ -20,7 +20,7 @@ struct store {
     struct leaf_port *port;
     struct store_options options;
     struct object_buffer objects;
-    struct record_cache cache; /* an empty record there means that a reader thread has found the key absent */
+    struct record_cache cache; /* an empty record there means that the key is absent */
     struct group_commit group;
     struct scans scans;
     struct bulks bulks;
@@ -137,6 +137,10 @@ static enum storage_status read_missing(struct store *store, const struct record
     if (status == LEAF_DONE && seal_open(value, name->hash, ret_record) && ret_record->size > 0) {
         *ret_record = record_cache_put(&store->cache, name, *ret_record);
         return STORAGE_FOUND;
+    }
+    if (status == LEAF_ABSENT) { /* a leader reads a new key again when its write is committed */
+        (void)record_cache_put(&store->cache, name, (struct view){0});
+        return STORAGE_ABSENT;
     }
     struct object_entry *entry = object_buffer_add(&store->objects, name);
     if (status == LEAF_PENDING) {
