@@ -243,6 +243,13 @@ static void session_drop(struct front *front, struct session *session) {
     session->has_more = false;
 }
 
+/* A client that has sent a whole MULTI block at once waits for its last reply, so one system call can carry them all.
+ */
+static bool session_awaits_exec(const struct session *session) {
+    return session->head != NULL && session->head->command != NULL && session->head->command->run == run_exec &&
+           listening_count(&session->listening) == 0 && session->cache == NULL;
+}
+
 /* The last thing of a step: the driver is told what it must look at. */
 static void session_settle(struct front *front, struct session *session, bool had_output) {
     if (session->has_invalidations) {
@@ -254,7 +261,9 @@ static void session_settle(struct front *front, struct session *session, bool ha
     bool goes_on = session->has_more && session_may_begin(front, session, buffer_size(&session->input));
     bool reads_on = session->refused_input && session_wants_input(session);
     session->refused_input = !session_wants_input(session);
-    if ((has_output && !had_output) || (wants_close && !session->was_told_to_close) || goes_on || reads_on) {
+    const bool has_news = has_output && (!had_output || session->holds_output);
+    session->holds_output = has_news && !had_output && session_awaits_exec(session);
+    if ((has_news && !session->holds_output) || (wants_close && !session->was_told_to_close) || goes_on || reads_on) {
         session->was_told_to_close = wants_close;
         front->port.driver.session_wake(front->port.driver.self, session);
     }

@@ -294,6 +294,7 @@ struct session {
     uint64_t waiting_hash;
     struct session_order order;
     bool was_told_to_close;
+    bool holds_output;  /* the driver has not been told of it, because the reply to an EXEC will follow */
     bool refused_input; /* session_wants_input() was false */
     bool skips_reads;   /* session_skip_reads() */
     bool speaks_http;
