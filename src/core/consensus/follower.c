@@ -64,6 +64,7 @@ static bool take_changes(struct shard *shard, struct acceptor *acceptor, const s
     if (end > first) {
         log_store_add_changes(shard, acceptor, before, view_slice(section->payload, first, end - first),
                               (section->flags & APPEND_UNSYNCED) != 0);
+        log_store_ask_for_flush(shard);
     }
     return end == section->payload.size;
 }

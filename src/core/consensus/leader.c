@@ -14,6 +14,7 @@ enum {
     RETRY_MS = 100,        /* between further questions */
     RETIRED_NEWS_MS = 100, /* in a busy partition, the next change takes that news along */
     RETIRE_RETRY_MS = 800, /* a follower reports its merges sooner */
+    DEFERRAL_MS = 5,       /* longer than the pause between two writes of a busy client */
     HURRIED_BYTES = 1024 * 1024,
     RECEIPT_BYTES_PER_LOG = 16 * 1024 * 1024,
 };
@@ -65,7 +66,7 @@ bool leader_keeps_replies(const struct shard *shard, const struct leader *leader
            shard->acceptors->memory.receipt_bytes < shard->load.budget.receipt_bytes;
 }
 
-uint64_t leader_append_encoded(struct shard *shard, struct leader *leader, struct view change, bool is_unsynced) {
+static uint64_t add_change(struct shard *shard, struct leader *leader, struct view change, bool is_unsynced) {
     struct acceptor *acceptor = leader->acceptor;
     const uint64_t before = acceptor->log.head.index;
     const size_t offset = buffer_size(&leader->changes);
@@ -84,24 +85,44 @@ uint64_t leader_append_encoded(struct shard *shard, struct leader *leader, struc
     return before + 1;
 }
 
-static uint64_t append(struct shard *shard, struct leader *leader, const struct log_change *change, bool is_unsynced) {
+uint64_t leader_append_encoded(struct shard *shard, struct leader *leader, struct view change, bool is_unsynced) {
+    list_remove_if_linked(&leader->deferred);
+    log_store_ask_for_flush(shard);
+    return add_change(shard, leader, change, is_unsynced);
+}
+
+static struct view encode(struct shard *shard, const struct log_change *change) {
     struct buffer *encoded = &shard->leaders->change;
     buffer_clear(encoded);
     log_change_write(encoded, change);
-    const uint64_t index = leader_append_encoded(shard, leader, buffer_view(encoded), is_unsynced);
-    leader->time_index = change->kind == LOG_TIME ? index : leader->time_index;
-    if (change->kind == LOG_COMMIT) {
-        merging_continue_later(shard, leader->acceptor);
-    }
-    return index;
+    return buffer_view(encoded);
 }
 
 uint64_t leader_append(struct shard *shard, struct leader *leader, const struct log_change *change) {
-    return append(shard, leader, change, false);
+    const uint64_t index = leader_append_encoded(shard, leader, encode(shard, change), false);
+    leader->time_index = change->kind == LOG_TIME ? index : leader->time_index;
+    return index;
 }
 
-uint64_t leader_append_unsynced(struct shard *shard, struct leader *leader, const struct log_change *change) {
-    return append(shard, leader, change, true);
+void leader_append_commit(struct shard *shard, struct leader *leader, const struct log_entry *prepared) {
+    struct leaders *leaders = shard->leaders;
+    const struct log_change commit = {.kind = LOG_COMMIT, .id = prepared->change.id};
+    (void)add_change(shard, leader, encode(shard, &commit), prepared->is_unsynced);
+    merging_continue_later(shard, leader->acceptor);
+    if (!list_node_linked(&leader->deferred)) {
+        list_push_back(&leaders->deferred, &leader->deferred);
+    }
+    if (!timer_is_scheduled(&leaders->deferral.timer)) {
+        timers_schedule(&shard->timers, &leaders->deferral.timer, instant_after_ms(shard_now(shard), DEFERRAL_MS));
+    }
+}
+
+void leaders_release_deferred(struct shard *shard) {
+    timers_cancel(&shard->timers, &shard->leaders->deferral.timer);
+    LIST_DRAIN (struct leader, leader, deferred, &shard->leaders->deferred) {
+        term_schedule(shard, leader);
+        log_store_ask_for_flush(shard);
+    }
 }
 
 /* The leader's next step calls a waiter whose index is committed already. */

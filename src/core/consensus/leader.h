@@ -39,8 +39,12 @@ const char *leader_room_problem(const struct leader *leader, size_t bytes);
 bool leader_keeps_replies(const struct shard *shard, const struct leader *leader);
 /* These return the index of the change. */
 uint64_t leader_append(struct shard *shard, struct leader *leader, const struct log_change *change);
-uint64_t leader_append_unsynced(struct shard *shard, struct leader *leader, const struct log_change *change);
 uint64_t leader_append_encoded(struct shard *shard, struct leader *leader, struct view change, bool is_unsynced);
+/* Appends the outcome of a transaction that has committed. The entry is merged at once. No client waits for the change,
+ * so it is *deferred*: it shares the messages and the fsync of the shard's next write, if that comes soon. */
+void leader_append_commit(struct shard *shard, struct leader *leader, const struct log_entry *prepared);
+/* Has the shard's deferred changes stored and sent at the end of this turn. */
+void leaders_release_deferred(struct shard *shard);
 /* Waits until all that the log has now is committed. */
 void leader_await_commit(struct shard *shard, struct leader *leader, struct waiter *waiter);
 /* Waits until a majority has confirmed the term. The waiter may be NULL. */

@@ -88,14 +88,14 @@ static struct buffer *next_log_record(struct log_store *store) {
     return &store->sections;
 }
 
-static void ask_for_flush(struct shard *shard, bool needs_sync) {
+void log_store_ask_for_flush(struct shard *shard) {
     shard->log_store->wants_flush = true;
-    shard->log_store->wants_sync |= needs_sync;
     acceptors_schedule(shard);
 }
 
 void log_store_ask_for_sync(struct shard *shard) {
-    ask_for_flush(shard, true);
+    shard->log_store->wants_sync = true;
+    log_store_ask_for_flush(shard);
 }
 
 void log_store_add_changes(struct shard *shard, struct acceptor *acceptor, uint64_t index, struct view changes,
@@ -110,7 +110,7 @@ void log_store_add_changes(struct shard *shard, struct acceptor *acceptor, uint6
     }
     mark_outdated(shard->log_store, acceptor);
     acceptor_mark_unreported(shard, acceptor);
-    ask_for_flush(shard, !is_unsynced);
+    shard->log_store->wants_sync |= !is_unsynced;
 }
 
 void log_store_add_whole(struct shard *shard, struct acceptor *acceptor) {
@@ -123,7 +123,7 @@ void log_store_note_retired(struct shard *shard, struct acceptor *acceptor) {
     mark_outdated(shard->log_store, acceptor);
     if (shard->log_store->bytes > shard->load.budget.log_record_bytes &&
         shard->acceptors->memory.entry_bytes <= CHEAP_CHECKPOINT_BYTES) {
-        ask_for_flush(shard, false);
+        log_store_ask_for_flush(shard);
     }
 }
 

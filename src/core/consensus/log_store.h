@@ -42,10 +42,11 @@ void log_store_tick(struct shard *shard);
  * being read. */
 uint64_t log_store_oldest_epoch(const struct shard *shard);
 
-/* The log has had these changes after that index, which must be reported. This and the next two take effect with
- * log_store_flush(). */
+/* The log has had these changes after that index, which must be reported. They are stored by the next flush, for which
+ * the caller asks. */
 void log_store_add_changes(struct shard *shard, struct acceptor *acceptor, uint64_t index, struct view changes,
                            bool is_unsynced);
+void log_store_ask_for_flush(struct shard *shard);
 /* The promise has changed, or the log was replaced. */
 void log_store_add_whole(struct shard *shard, struct acceptor *acceptor);
 /* Asks for a flush even if no log has changed, because that makes earlier merges durable. */

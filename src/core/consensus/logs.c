@@ -25,6 +25,11 @@ static void on_run(struct shard *shard, struct alarm *alarm) {
     logs_run(shard);
 }
 
+static void on_deferral_over(struct shard *shard, struct alarm *alarm) {
+    (void)alarm;
+    leaders_release_deferred(shard);
+}
+
 void logs_init(struct shard *shard, const struct leader_host *host) {
     struct acceptors *acceptors = shard->acceptors;
     acceptors->memory.blobs = &shard->blobs;
@@ -37,7 +42,9 @@ void logs_init(struct shard *shard, const struct leader_host *host) {
     list_init(&acceptors->unreported_idle);
     shard->leaders->host = host;
     shard->leaders->check.ring = leaders_check_progress;
+    shard->leaders->deferral.ring = on_deferral_over;
     list_init(&shard->leaders->ready);
+    list_init(&shard->leaders->deferred);
     list_init(&shard->leaders->busy);
     list_init(&shard->leaders->retiring);
     log_store_init(shard);
@@ -138,6 +145,9 @@ void logs_run(struct shard *shard) {
         return;
     }
     continue_merges(shard);
+    if (log_store_needs_flush(shard)) {
+        leaders_release_deferred(shard);
+    }
     run_leaders(shard);
     follower_store_and_report(shard);
     if (list_empty(&acceptors->mergeable) && list_empty(&shard->leaders->ready) && !log_store_needs_flush(shard)) {

@@ -128,7 +128,7 @@ static struct append_section next_section(struct shard *shard, struct leader *le
 void sections_send(struct shard *shard, struct leader *leader) {
     const bool has_changes = buffer_size(&leader->changes) > 0;
     const unsigned news = leader->news;
-    if (!has_changes && (news & ~(unsigned)NEWS_RETIRED) == 0) {
+    if ((!has_changes || list_node_linked(&leader->deferred)) && (news & ~(unsigned)NEWS_RETIRED) == 0) {
         return;
     }
     const bool stores = leader->synced_index > leader->sent_index;

@@ -85,7 +85,8 @@ struct leader {
     uint32_t abstaining;  /* likewise, that they take no part */
     struct ballot_round round;
     struct list awaiting_term;
-    struct list_node ready; /* it has something to do in the next step */
+    struct list_node ready;    /* it has something to do in the next step */
+    struct list_node deferred; /* it has changes that nobody waits for */
 
     struct voter_progress progress[HOLDERS_MOST];
     struct buffer changes; /* since its last sections, which ended at `sent_index` */
@@ -133,8 +134,10 @@ struct leaders {
     const struct leader_host *host;
     struct leader **of; /* by partition; NULL until this shard's first election */
     struct list ready;
-    struct list busy;     /* they wait for a commit or a confirmation, or have done so until lately */
-    struct list retiring; /* their followers may have entries left */
+    struct list deferred;
+    struct alarm deferral; /* ends the wait of `deferred` */
+    struct list busy;      /* they wait for a commit or a confirmation, or have done so until lately */
+    struct list retiring;  /* their followers may have entries left */
     struct alarm check;
     struct instant sweeps_at; /* for old receipts */
     struct buffer change;     /* scratch space */

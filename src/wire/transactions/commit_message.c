@@ -2,7 +2,7 @@
 
 /* ---- steps ---- */
 
-enum { KEEPS_READ_LOCKS = 1 << 0, IS_UNSYNCED = 1 << 1, NAMES_READ_KEYS = 1 << 2 };
+enum { KEEPS_READ_LOCKS = 1 << 0, IS_UNSYNCED = 1 << 1, NAMES_READ_KEYS = 1 << 2, IS_URGENT = 1 << 3 };
 
 void commit_step_write(struct buffer *buffer, const struct commit_step *step) {
     write_u8(buffer, (uint8_t)step->kind);
@@ -11,7 +11,7 @@ void commit_step_write(struct buffer *buffer, const struct commit_step *step) {
     write_u64(buffer, step->latest.value);
     write_u32(buffer, step->patience_ms);
     write_u8(buffer, (step->keeps_read_locks ? KEEPS_READ_LOCKS : 0) | (step->is_unsynced ? IS_UNSYNCED : 0) |
-                         (step->names_read_keys ? NAMES_READ_KEYS : 0));
+                         (step->names_read_keys ? NAMES_READ_KEYS : 0) | (step->is_urgent ? IS_URGENT : 0));
     write_sized(buffer, step->partitions);
     write_sized(buffer, step->receipts);
     write_bytes(buffer, step->parts);
@@ -48,13 +48,14 @@ bool commit_step_decode(struct view bytes, struct commit_step *ret_step) {
     const uint8_t flags = read_u8(&reader);
     step.keeps_read_locks = (flags & KEEPS_READ_LOCKS) != 0;
     step.names_read_keys = (flags & NAMES_READ_KEYS) != 0;
+    step.is_urgent = (flags & IS_URGENT) != 0;
     step.is_unsynced = (flags & IS_UNSYNCED) != 0;
     step.partitions = read_sized(&reader);
     step.receipts = read_sized(&reader);
     step.parts = read_bytes(&reader, reader_left(&reader));
     *ret_step = step;
     return !reader.failed && step.kind >= STEP_CONFIRM && step.kind <= STEP_ABORT && distance < step.id.number &&
-           flags < 2 * NAMES_READ_KEYS && step.partitions.size > 0 && step.partitions.size % sizeof(uint16_t) == 0 &&
+           flags < 2 * IS_URGENT && step.partitions.size > 0 && step.partitions.size % sizeof(uint16_t) == 0 &&
            receipts_are_valid(step.receipts) && parts_are_valid(&step);
 }
 

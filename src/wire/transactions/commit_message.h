@@ -25,6 +25,7 @@ struct commit_step {
     uint32_t patience_ms;      /* PREPARE: how long a leader waits before it asks for the outcome */
     bool is_unsynced;          /* all its changed keys have weak durability (consensus/leader.h) */
     bool names_read_keys;      /* its prepared entries also lock the keys that it has only read */
+    bool is_urgent;            /* the followers should get the outcome at once */
     bool keeps_read_locks;     /* so that the transaction's messages come before those of a later write */
     struct view partitions;    /* the first one; and all others if the step has a part for the first */
     struct view receipts;      /* of forwarded requests, for the first partition */

@@ -126,18 +126,20 @@ static void only_a_successful_answer_has_a_status(void **state) {
 
 static void the_flags_of_a_step_come_back(void **state) {
     (void)state;
-    for (unsigned bits = 0; bits < 1U << 3; bits++) {
+    for (unsigned bits = 0; bits < 1U << 4; bits++) {
         struct commit_step sent = step_with(STEP_PREPARE, VIEW(PART_1));
         struct commit_step read;
         struct buffer bytes = {0};
         sent.is_unsynced = (bits & 1) != 0;
         sent.names_read_keys = (bits & 2) != 0;
         sent.keeps_read_locks = (bits & 4) != 0;
+        sent.is_urgent = (bits & 8) != 0;
         commit_step_write(&bytes, &sent);
         assert_true(commit_step_decode(buffer_view(&bytes), &read));
         assert_int_equal(read.is_unsynced, sent.is_unsynced);
         assert_int_equal(read.names_read_keys, sent.names_read_keys);
         assert_int_equal(read.keeps_read_locks, sent.keeps_read_locks);
+        assert_int_equal(read.is_urgent, sent.is_urgent);
         buffer_release(&bytes);
     }
 }

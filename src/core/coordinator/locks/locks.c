@@ -44,10 +44,10 @@ static void keep_answer(struct shard *shard, struct request *request, const stru
         .stamp = request->write.version.stamp,
         .object = copy->record.object_bytes,
     };
-    struct buffer encoded = {0};
-    held_message_encode(&encoded, &message);
-    request_keep(shard, &request->reply.object, buffer_view(&encoded));
-    buffer_release(&encoded);
+    buffer_clear(&shard->encoded);
+    held_message_encode(&shard->encoded, &message);
+    request_keep(shard, &request->reply.object, buffer_view(&shard->encoded));
+    buffer_release_if_large(&shard->encoded);
 }
 
 static void enter_locked(struct shard *shard, struct request *request) {

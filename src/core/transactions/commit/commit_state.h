@@ -51,6 +51,7 @@ struct transaction_commit {
     struct commit_id *id;          /* or NULL */
     struct transaction_key *first; /* the first key of the first partition */
     bool publishes;                /* its locks last until its messages are published */
+    bool profits_from_copies;      /* a run has wanted this node's copy of a key that another node leads */
     bool names_read_keys;          /* in its prepared entries, which lock them until the outcome */
     bool needs_copies;             /* a changed key does (coordinator/log/extra_copies.h) */
     bool has_eventual_change;      /* a changed key is not linearizable */

@@ -84,7 +84,8 @@ static bool has_locks(enum commit_step_kind kind) {
     return kind != STEP_COMMIT && kind != STEP_ABORT;
 }
 
-/* Only the step for the first partition names the others, and has the receipts. */
+/* Only the step for the first partition names the others, and has the receipts. A transaction that has used this
+ * node's copies will probably run again, and needs further round trips if they are behind. */
 static void encode_header(struct shard *shard, const struct transaction *transaction, enum commit_step_kind kind,
                           const struct partitions *others, struct buffer *encoded) {
     const struct transaction_commit *commit = &transaction->commit;
@@ -105,6 +106,7 @@ static void encode_header(struct shard *shard, const struct transaction *transac
                                    .is_unsynced = commit->written_bytes > 0 && !commit->needs_sync,
                                    .names_read_keys = commit->names_read_keys,
                                    .keeps_read_locks = commit->publishes,
+                                   .is_urgent = commit->profits_from_copies,
                                    .partitions = buffer_view(partitions),
                                    .receipts = others != NULL ? transaction_receipts(shard, transaction) : VIEW("")});
 }

@@ -324,6 +324,9 @@ static void take_outcome(struct shard *shard, const struct checked_step *checked
         }
         leader_await_commit(shard, leader, next_waiter(answer));
     }
+    if (checked->step.is_urgent) {
+        leaders_release_deferred(shard);
+    }
 }
 
 void participant_take_step(struct shard *shard, const struct operation *operation, const struct origin *origin) {

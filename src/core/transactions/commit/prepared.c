@@ -30,9 +30,8 @@ enum commit_status prepared_status(struct shard *shard, struct leader *leader, s
 
 void prepared_commit(struct shard *shard, struct leader *leader, struct attempt_id id) {
     const struct log_entry *prepared = partition_log_find_prepared(leader_log(leader), id);
-    const struct log_change commit = {.kind = LOG_COMMIT, .id = id};
     if (prepared != NULL) {
-        (void)(prepared->is_unsynced ? leader_append_unsynced : leader_append)(shard, leader, &commit);
+        leader_append_commit(shard, leader, prepared);
     }
 }
 

@@ -122,6 +122,8 @@ static void choose_tree(struct transaction_run *run, struct used_key *used) {
                                         .partition = key->partition,
                                         .part = object->collection,
                                         .is_local = is_holder || used->has_own_tree};
+    run->transaction->commit.profits_from_copies |=
+        !is_holder && (key->state != KEY_HELD || (object->collection != NULL && object->collection->generation != 0));
     used->key.has_remote_nodes =
         !used->nodes.is_local && object->collection != NULL && object->collection->generation != 0;
     if (!used->has_own_tree && buffer_size(&key->fetched) > 0) {
