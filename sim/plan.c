@@ -41,6 +41,7 @@ enum {
     DRAW_RECOVERY,
     DRAW_SMALL_DISKS,
     DRAW_LINEARIZABLE_KEYSPACE,
+    DRAW_WANDERING_LOAD,
 };
 
 static uint64_t draw(uint64_t seed, uint64_t number, uint64_t bound) {
@@ -99,6 +100,11 @@ bool plan_checks_eventual_keys(const struct run_options *options) {
 bool plan_trusts_own_clocks(const struct run_options *options) {
     return !options->has_bad_machines && !options->has_tables &&
            (options->is_basic || one_in(options, DRAW_OWN_CLOCKS, 2));
+}
+
+/* --overload checks that load alone elects no other leader. */
+bool plan_has_wandering_load(const struct run_options *options) {
+    return !options->is_basic && !options->checks_overload && one_in(options, DRAW_WANDERING_LOAD, 2);
 }
 
 struct run_options plan_combine(const struct run_options *options) {

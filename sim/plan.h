@@ -45,6 +45,8 @@ void plan_add_transacted_keys(const struct run_plan *plan, struct history *histo
 /* Whether --linearizable checks an eventual keyspace instead. */
 bool plan_checks_eventual_keys(const struct run_options *options);
 bool plan_trusts_own_clocks(const struct run_options *options);
+/* Whether the leaders keep moving (sim/faults/wandering_load.h). */
+bool plan_has_wandering_load(const struct run_options *options);
 /* Whether an operator switches the keyspace of --linearizable. */
 bool plan_has_switches(const struct run_options *options);
 

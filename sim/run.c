@@ -66,6 +66,9 @@ static void init_faults(struct run *run, const struct run_options *options) {
         nemesis_draw_machine_faults(&run->nemesis);
     }
     run->cluster.trusts_own_clocks = plan_trusts_own_clocks(options);
+    if (plan_has_wandering_load(options)) {
+        wandering_load_start(&run->wandering_load, &run->cluster, options->seed);
+    }
     run->nemesis.interval_ns /= options->has_frequent_faults ? 8 : 1;
     run_watch_faults(run);
     if (!run->region_plan.has_local_faults) {

@@ -12,6 +12,7 @@
 #include "sim/clients/guests.h"
 #include "sim/checkers/isolation.h"
 #include "sim/faults/nemesis.h"
+#include "sim/faults/wandering_load.h"
 #include "sim/overload/peaks.h"
 #include "sim/plan.h"
 #include "sim/checkers/redo_check.h"
@@ -29,6 +30,7 @@ struct run {
     struct instant cut_off_at[SIM_NODES_MOST]; /* when a cluster-wide change last went ahead without the node */
     struct element_account elements;
     struct nemesis nemesis;
+    struct wandering_load wandering_load;
     struct workload workload;
     struct convergence convergence;
     struct guests guests;

@@ -159,6 +159,9 @@ static void init_faults(struct feature_run *run, const struct run_options *optio
         nemesis_draw_machine_faults(nemesis);
     }
     run->cluster.trusts_own_clocks = plan_trusts_own_clocks(options);
+    if (plan_has_wandering_load(options)) {
+        wandering_load_start(&run->wandering_load, &run->cluster, options->seed);
+    }
     nemesis->enabled[FAULT_FORGET] = false;
     nemesis->enabled[FAULT_RESTORE] = false;
     /* The checker of events cannot know when a key expires on a wrong clock. */

@@ -4,6 +4,7 @@
 #ifndef GRAMME_SIM_FEATURES_FEATURE_RUN_H
 #define GRAMME_SIM_FEATURES_FEATURE_RUN_H
 
+#include "sim/faults/wandering_load.h"
 #include "sim/features/low_disks.h"
 #include "sim/plan.h"
 #include "sim/regions/link_faults.h"
@@ -63,6 +64,7 @@ struct feature_run {
     struct world world;
     struct cluster cluster;
     struct nemesis nemesis;
+    struct wandering_load wandering_load;
     struct link_faults link_faults;
     struct low_disks low_disks;
     struct upgrades upgrades;

@@ -1,4 +1,5 @@
 /* The verbs that measure: many clients repeat their requests, while each round trip and fsync takes a fixed time. */
+#include "base/numbers.h"
 #include "sim/play/player.h"
 #include "wire/resp/resp_reader.h"
 
@@ -14,6 +15,7 @@ struct load {
     uint64_t client_count;
     struct load_client *clients;
     uint64_t begun_rounds;
+    uint64_t longest_ns; /* of the waits for a reply */
 };
 
 struct load_client {
@@ -24,6 +26,7 @@ struct load_client {
     uint64_t rounds_left;
     struct view unsent; /* the rest of this round's requests */
     uint32_t replies_left;
+    struct instant sent_at;
 };
 
 /* ---- clients ---- */
@@ -54,6 +57,7 @@ static void send_next(struct world *world, struct world_event *event) {
     for (struct view commands = play_take_until(&client->unsent, " | "); commands.size > 0; client->replies_left++) {
         write_command(client, play_take_until(&commands, " ; "), &request);
     }
+    client->sent_at = world->now;
     node_session_send(&client->connection.session, buffer_view(&request));
     buffer_release(&request);
 }
@@ -82,6 +86,7 @@ static void on_received(struct sim_session *session, struct view bytes) {
             play_fail(player, "round %" PRIu64 " got %.*s", client->round, VIEW_PRINTF(error->text));
         }
         player->result->operations++;
+        client->load->longest_ns = max_u64(client->load->longest_ns, player->world.now.ns - client->sent_at.ns);
         buffer_consume(input, consumed);
         if (--client->replies_left == 0) {
             world_schedule(&player->world, &client->next, 0);
@@ -169,6 +174,7 @@ static void run_load(struct player *player, struct view *line) {
     stop_load(&load);
     stop_load(&beside);
     set_number(player, "elapsed-us", (load.ended.ns - began.ns) / NS_PER_US);
+    set_number(player, "longest-ms", max_u64(load.longest_ns, beside.longest_ns) / NS_PER_MS);
     set_number(player, "messages", player->cluster.network.deliveries - deliveries);
     set_number(player, "sent-bytes", player->cluster.network.delivered_bytes - delivered_bytes);
     set_number(player, "rounds-beside", beside.begun_rounds);

@@ -7,6 +7,7 @@
 #include "coordinator/coordinator.h"
 #include "eviction/eviction.h"
 #include "expiry/expiry_announcer.h"
+#include "members/preferred_leader.h"
 #include "routing/router.h"
 #include "core/shard.h"
 #include "transactions/commit/prepared.h"
@@ -88,6 +89,7 @@ void core_list_metrics(const struct shard *shard, const struct figure_list *list
         redos_figures,
         eviction_figures,
         logs_figures,
+        preferred_leader_figures,
         prepared_figures,
         rate_limits_figures,
     };

@@ -5,6 +5,8 @@
 #include "consensus/leader.h"
 #include "eviction/eviction.h"
 #include "expiry/expiry_announcer.h"
+#include "members/preferred_leader.h"
+#include "queues/waits.h"
 #include "routing/read_batch.h"
 #include "routing/router.h"
 #include "core/steps.h"
@@ -191,6 +193,9 @@ static const struct message_route routes[UINT8_MAX + 1] = {
     [MESSAGE_VERDICTS] = {.of_several = detection_receive},
     [MESSAGE_ENTRY_VOTE] = {.of_several = entry_node_receive},
     [MESSAGE_ENTRY_CHOICE] = {.of_several = entry_node_receive},
+    [MESSAGE_REQUESTS] = {.of_one = preferred_leader_on_requests},
+    [MESSAGE_CLAIM] = {.of_one = preferred_leader_on_claim},
+    [MESSAGE_WAITS] = {.of_one = waits_on_handover},
     [MESSAGE_FENCE] = {.of_one = fence_receive},
     [MESSAGE_PROVE] = {.of_several = reaper_receive},
     [MESSAGE_PROVEN] = {.of_several = reaper_receive},

@@ -9,6 +9,7 @@
 #include "members/cluster_version.h"
 #include "members/absence.h"
 #include "members/keyspace_switch.h"
+#include "members/preferred_leader.h"
 #include "queues/woken_clients.h"
 #include "repair/copy_estimate.h"
 #include "repair/equalizing.h"
@@ -379,6 +380,7 @@ struct shard *shard_new(const struct shard_options *options, struct moment momen
     addresses_init(shard);
     records_init(shard);
     entry_node_init(shard);
+    preferred_leader_init(shard);
     lanes_init(shard);
     room_claims_init(shard);
     speed_init(shard);

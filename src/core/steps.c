@@ -8,6 +8,7 @@
 #include "links/member_space.h"
 #include "eviction/eviction.h"
 #include "expiry/expiry_announcer.h"
+#include "members/preferred_leader.h"
 #include "routing/read_batch.h"
 #include "routing/router.h"
 #include "core/health.h"
@@ -119,6 +120,7 @@ void shard_beat(struct shard *shard, struct alarm *alarm) {
     readiness_update(shard);
     detection_beat(shard);
     entry_node_tick(shard, shard->readiness->state == READINESS_READY);
+    preferred_leader_tick(shard, shard->entry_election->own.fitness == FITNESS_READY);
     redos_tick(shard);
     uint64_t watched_epoch = listeners_oldest_epoch(shard, shard->label->now);
     fence_beat(shard, min_u64(min_u64(oldest_label(shard), watched_epoch), shipping_oldest_epoch(shard)));

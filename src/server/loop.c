@@ -304,6 +304,12 @@ static void driver_trace(void *self, const struct trace_record *record) {
     case TRACE_RECOVERED:
         log_impairment(loop, record, address);
         break;
+    case TRACE_CLAIMED:
+        log_event(CONFIG_LOG_INFO, "leaders-gathered", "why=\"most clients use this node\"");
+        break;
+    case TRACE_CLAIM_ENDED:
+        log_event(CONFIG_LOG_INFO, "leaders-spread", "why=\"%s\"", text);
+        break;
     case TRACE_AUTO_JOINED:
         audit_log_auto_join(text, address);
         break;

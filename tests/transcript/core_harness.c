@@ -12,6 +12,7 @@
 #include "shared/shard_state.h"
 #include "types/collection.h"
 #include "wire/members/entry_message.h"
+#include "wire/members/requests_message.h"
 #include "wire/repair/fence_message.h"
 #include "wire/members/member_record.h"
 #include "wire/members/membership_message.h"
@@ -224,7 +225,8 @@ static void flush_mail(struct rig *rig, uint32_t to_shard) {
                 (struct asked){.peer = (char)('0' + to_shard), .kind = frame.kind, .request = message.request};
         }
         if (frame.kind != MESSAGE_VERDICTS && frame.kind != MESSAGE_DIAL && frame.kind != MESSAGE_FENCE &&
-            frame.kind != MESSAGE_REPORT && frame.kind != MESSAGE_ENTRY_VOTE && frame.kind != MESSAGE_ENTRY_CHOICE) {
+            frame.kind != MESSAGE_REPORT && frame.kind != MESSAGE_ENTRY_VOTE && frame.kind != MESSAGE_ENTRY_CHOICE &&
+            frame.kind != MESSAGE_REQUESTS) {
             line_of_frame(rig, who, &frame);
         }
     }

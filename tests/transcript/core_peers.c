@@ -11,6 +11,7 @@
 #include "version/object_codec.h"
 #include "wire/links/space_message.h"
 #include "wire/members/entry_message.h"
+#include "wire/members/requests_message.h"
 #include "wire/repair/exchange_message.h"
 #include "wire/repair/fence_message.h"
 #include "wire/transactions/group_message.h"
@@ -161,6 +162,7 @@ static bool is_ignored(uint8_t kind) {
     case MESSAGE_STORES_BEFORE:
     case MESSAGE_REGION_REPORT:
     case MESSAGE_ENTRY_VOTE:
+    case MESSAGE_REQUESTS:
     case MESSAGE_MISSED:
     case MESSAGE_SPACE:
         return true;

@@ -8,11 +8,14 @@
 #include "consensus/vote_copies.h"
 #include "links/lane.h"
 #include "links/progress.h"
+#include "members/preferred_leader.h"
 #include "replica/replica_answers.h"
 #include "replica/sync/trees.h"
 #include "shared/shard_state.h"
 
 enum { CHECK_MS = 20, ASK_AGAIN_MS = 200 /* also before a pre-vote stops waiting */ };
+/* A leader that resigns needs a round trip and an fsync for its last entries. */
+enum { RESIGNATION_MS = 40 };
 
 /* The token of the candidate's own promise has the partition in its low bits, and the ballot's id above them. */
 enum { TOKEN_PARTITION_BITS = 14, TOKEN_ROUND_BITS = COMPLETION_ID_BITS - TOKEN_PARTITION_BITS };
@@ -130,7 +133,10 @@ static void advance(struct shard *shard, struct leader *leader) {
                        !shard_has_elapsed(shard, round->began, is_pre_vote ? ASK_AGAIN_MS : shard->options.deadline_ms);
     ENSURE(round->id != 0 && (is_pre_vote || leader->role == LEADER_ELECTS));
     if (is_pre_vote && pre_vote_is_declined(shard, leader, waits)) {
-        term_end(shard, leader);
+        /* Its requests would otherwise go on to a third replica, which could win the partition in between. */
+        if (shard_now(shard).ns >= round->resignation_due.ns) {
+            term_end(shard, leader);
+        }
     } else if (waits) {
         return;
     } else if (voters_have_majority(&leader->voters, round->granted, leader->out_of_sync)) {
@@ -183,6 +189,7 @@ static void ask_later_leader_to_resign(struct shard *shard, struct leader *leade
     }
     if (digest_equal(vote->root, leader->round.root) || digest_equal(vote->root, tree->sum)) {
         term_send_notice(shard, from, leader->partition, BALLOT_RESIGN);
+        leader->round.resignation_due = instant_after_ms(shard_now(shard), RESIGNATION_MS);
     } else {
         term_compare_stores(shard, leader);
     }
@@ -231,7 +238,7 @@ void election_on_vote(struct shard *shard, const struct source *source, struct v
 /* ---- other replicas' ballots ---- */
 
 /* A leader that declines also checks that it still leads, or an idle one could decline for ever. Of two candidates, the
- * later one in the preference list gives way. */
+ * less preferred one gives way. */
 static void answer_pre_vote(struct shard *shard, struct member_index candidate, struct vote *vote) {
     struct leader *leader = leader_find(shard, vote->partition);
     const enum leader_role role = leader != NULL ? leader->role : LEADER_FOLLOWS;
@@ -308,6 +315,27 @@ static bool has_costly_log(const struct shard *shard, const struct leader *leade
     return budget != NULL && leader->acceptor->log.entry_bytes > budget->transit_bytes;
 }
 
+/* A candidate that has not heard of this node's claim would otherwise take the partition again and again. */
+static void resign_for(struct shard *shard, struct partition partition, struct member_index candidate) {
+    struct leader *leader = leader_find(shard, partition);
+    if (leader_serves(shard, partition) && !has_costly_log(shard, leader) &&
+        !(preferred_leader_claims(shard, shard->self) && pre_vote_precedes(shard, partition, shard->self, candidate))) {
+        leader->has_successor = true;
+        leader->successor = candidate;
+        term_resign(shard, leader);
+    }
+}
+
+/* A candidate that has waited for this notice asks for pre-votes again. */
+static void take_over(struct shard *shard, struct partition partition) {
+    term_stand(shard, partition);
+    struct leader *leader = leader_find(shard, partition);
+    if (leader->role == LEADER_PRE_VOTES && leader->round.id != 0) {
+        leader->round.id = 0;
+        term_schedule(shard, leader);
+    }
+}
+
 void election_on_ballot(struct shard *shard, const struct source *source, struct view body) {
     struct leader_ballot ballot;
     const struct lane *lane = source->lane;
@@ -315,15 +343,11 @@ void election_on_ballot(struct shard *shard, const struct source *source, struct
         ballot.partition.value >= ring_partition_count(shard->ring)) {
         return;
     }
-    if (ballot.kind == BALLOT_RESIGN && leader_serves(shard, ballot.partition) &&
-        !has_costly_log(shard, leader_find(shard, ballot.partition))) {
-        struct leader *leader = leader_find(shard, ballot.partition);
-        leader->has_successor = true;
-        leader->successor = lane->peer->member;
-        term_resign(shard, leader);
+    if (ballot.kind == BALLOT_RESIGN) {
+        resign_for(shard, ballot.partition, lane->peer->member);
     } else if (ballot.kind == BALLOT_TAKE_OVER && pre_vote_may_stand(shard, ballot.partition)) {
-        term_stand(shard, ballot.partition);
-    } else if (ballot.kind != BALLOT_RESIGN && ballot.kind != BALLOT_TAKE_OVER) {
+        take_over(shard, ballot.partition);
+    } else if (ballot.kind != BALLOT_TAKE_OVER) {
         answer_ballot(shard, source, &ballot);
     }
 }

@@ -12,6 +12,7 @@
 #include "consensus/stream.h"
 #include "links/lane.h"
 #include "links/progress.h"
+#include "members/preferred_leader.h"
 #include "shared/shard_state.h"
 
 enum { RECEIPT_MS = 10000, SWEEP_MS = 1000, KEPT_BUFFER_BYTES = 64 * 1024 };
@@ -195,14 +196,20 @@ static void wake_idle_logs(struct shard *shard, void (*wake_leader)(struct shard
 }
 
 /* An election takes three round trips and two fsyncs, for which one client after another would wait. A shard whose keys
- * are in wide use therefore goes through its other partitions once, and their elections share messages and fsyncs. */
+ * are in wide use therefore goes through its other partitions once, and their elections share messages and fsyncs. It
+ * also does so when the preferred leaders have changed, because a batched read starts no election. */
 static void elect_ahead(struct shard *shard) {
     struct leaders *leaders = shard->leaders;
-    for (uint32_t begun = 0; leaders->elections >= ELECTIONS_ON_DEMAND && begun < ELECTIONS_AHEAD_PER_TICK &&
-                             leaders->next_ahead < ring_partition_count(shard->ring);) {
+    if (leaders->claim_changes != shard->preferred_leader->changes) {
+        leaders->claim_changes = shard->preferred_leader->changes;
+        leaders->next_ahead = 0;
+    }
+    const bool is_wanted = leaders->elections >= ELECTIONS_ON_DEMAND || leaders->claim_changes > 0;
+    for (uint32_t begun = 0;
+         is_wanted && begun < ELECTIONS_AHEAD_PER_TICK && leaders->next_ahead < ring_partition_count(shard->ring);) {
         const struct partition partition = {(uint16_t)leaders->next_ahead++};
-        if (member_index_equal(ring_preference(shard->ring, partition)[0], shard->self) &&
-            leader_may_serve(shard, partition)) {
+        if (member_index_equal(preferred_leader_member(shard, partition, 0), shard->self) &&
+            !leader_serves(shard, partition) && leader_may_serve(shard, partition)) {
             term_stand(shard, partition);
             begun++;
         }

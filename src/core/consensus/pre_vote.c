@@ -3,6 +3,7 @@
 #include "consensus/log_store.h"
 #include "links/lane.h"
 #include "links/member_space.h"
+#include "members/preferred_leader.h"
 #include "members/roster.h"
 #include "replica/sync/missed_writes.h"
 #include "shared/shard_state.h"
@@ -42,21 +43,20 @@ bool pre_vote_may_stand(const struct shard *shard, struct partition partition) {
 
 bool pre_vote_precedes(const struct shard *shard, struct partition partition, struct member_index a,
                        struct member_index b) {
-    const struct member_index *replicas = ring_preference(shard->ring, partition);
-    for (uint32_t place = 0; place < ring_replica_count(shard->ring) && !member_index_equal(replicas[place], b);
-         place++) {
-        if (member_index_equal(replicas[place], a)) {
-            return true;
+    for (uint32_t rank = 0; rank < ring_replica_count(shard->ring); rank++) {
+        const struct member_index replica = preferred_leader_member(shard, partition, rank);
+        if (member_index_equal(replica, a) || member_index_equal(replica, b)) {
+            return !member_index_equal(replica, b);
         }
     }
     return false;
 }
 
 bool pre_vote_find_successor(const struct shard *shard, struct partition partition, struct member_index *ret_member) {
-    const struct member_index *replicas = ring_preference(shard->ring, partition);
-    for (uint32_t place = 0; place < ring_replica_count(shard->ring); place++) {
-        if (!member_index_equal(replicas[place], shard->self) && peer_is_reachable(shard, replicas[place], partition)) {
-            *ret_member = replicas[place];
+    for (uint32_t rank = 0; rank < ring_replica_count(shard->ring); rank++) {
+        const struct member_index replica = preferred_leader_member(shard, partition, rank);
+        if (!member_index_equal(replica, shard->self) && peer_is_reachable(shard, replica, partition)) {
+            *ret_member = replica;
             return true;
         }
     }

@@ -6,10 +6,10 @@
 
 /* Only a replica that reads use, and that is in sync, may stand or lead. */
 bool pre_vote_may_stand(const struct shard *shard, struct partition partition);
-/* Whether `a` comes before `b` in the preference list. */
+/* Whether `a` comes before `b` in the order of members/preferred_leader.h. */
 bool pre_vote_precedes(const struct shard *shard, struct partition partition, struct member_index a,
                        struct member_index b);
-/* Finds the first reachable replica other than this one. */
+/* Finds the first reachable replica in that order, other than this one. */
 bool pre_vote_find_successor(const struct shard *shard, struct partition partition, struct member_index *ret_member);
 /* Whether this replica has just served a third one that it still reaches. The candidate may be cut off from that leader
  * alone, and the two would otherwise depose each other for as long as that lasts. A leader that yields is not

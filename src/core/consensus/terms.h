@@ -6,7 +6,7 @@
  *        +------- ENDS <---------+------------+---------+----------+-----------+-----------+
  *
  * A term ends when it reaches no majority or makes no progress, or when the leader hears of a greater term or loses
- * data. A leader resigns if it is no longer fit to lead, or if a replica before it in the preference list is ready to
+ * data. A leader resigns if it is no longer fit to lead, or if a replica that is preferred to it is ready to
  * take over. It then waits only for what it has already appended. Who leads affects only progress.
  *
  * Invariants:
@@ -43,7 +43,8 @@ struct ballot_round {
     uint32_t asked;
     uint32_t granted;
     uint32_t declined;
-    bool awaits_all; /* a voter may have lost unsynced changes */
+    bool awaits_all;                /* a voter may have lost unsynced changes */
+    struct instant resignation_due; /* it has asked the leader to resign, and waits until then; or 0 */
     struct node_id declined_for[HOLDERS_MOST];
     struct digest root; /* this replica's when it began */
     struct alarm alarm;
@@ -140,7 +141,8 @@ struct leaders {
     struct buffer change;     /* scratch space */
     uint32_t serving;
     uint32_t current;
-    uint32_t next_ahead; /* the next partition whose election may begin before a request needs it */
+    uint32_t next_ahead;    /* the next partition whose election may begin before a request needs it */
+    uint32_t claim_changes; /* of members/preferred_leader.h, when `next_ahead` last started over */
     uint64_t elections, failed_elections, appends, confirms;
 };
 

@@ -120,12 +120,11 @@ void coordinator_begin(struct shard *shard, const struct operation *operation, c
         origin_answer(shard, origin, &refusal);
         return;
     }
-    if (operation->kind == OPERATION_WAIT_FOR_ITEM && operation->value.size == 0) {
-        woken_clients_remove(shard, operation->key, operation->wait_for_item.waiter);
-        origin_answer_outcome(shard, origin, OUTCOME_DONE, "");
+    if (operation_needs_leader(operation) && awaits_leader(shard, operation, origin, partition)) {
         return;
     }
-    if (operation_needs_leader(operation) && awaits_leader(shard, operation, origin, partition)) {
+    if (woken_clients_take_report(shard, operation)) {
+        origin_answer_outcome(shard, origin, OUTCOME_DONE, "");
         return;
     }
     if (operation->kind == OPERATION_MERGE) {

@@ -4,6 +4,7 @@
 #include "consensus/terms.h"
 #include "links/lane.h"
 #include "links/member_space.h"
+#include "members/preferred_leader.h"
 #include "members/roster.h"
 #include "replica/replica.h"
 #include "shared/shard_state.h"
@@ -91,7 +92,10 @@ int router_choose_owner(const struct shard *shard, const struct ring *ring, cons
     const struct member_index *list = ring_preference(ring, partition);
     int owners = (int)ring_replica_count(ring);
     int chosen = -1;
-    for (int place = 0; place < owners; place++) {
+    for (int rank = 0; rank < owners; rank++) {
+        const int place = operation_needs_leader(operation)
+                              ? (int)preferred_leader_place(shard, ring, partition, (uint32_t)rank)
+                              : rank;
         bool is_self = member_index_equal(list[place], shard->self);
         if ((tried & (UINT64_C(1) << place)) != 0 || !peer_is_reachable(shard, list[place], partition) ||
             peer_yields(shard, list[place], partition) || (is_self && !may_coordinate(shard, operation, partition))) {

@@ -169,6 +169,10 @@ bool speed_is_saturated(const struct shard *shard) {
     return backlog_ms > shard->options.deadline_ms / BACKLOGS_PER_DEADLINE && !peer_is_impaired(shard, shard->self);
 }
 
+uint64_t speed_busy_ms(const struct shard *shard) {
+    return speed_of(shard)->unbroken_ns / NS_PER_MS;
+}
+
 bool speed_excuses_delay(const struct shard *shard, struct instant began, uint64_t deadline_ms) {
     const uint64_t limit_ms = deadline_ms + (SATURATED_DEADLINES - 1) * (uint64_t)shard->options.deadline_ms;
     return !shard_has_elapsed(shard, began, limit_ms) && speed_is_saturated(shard);

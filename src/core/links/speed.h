@@ -70,6 +70,8 @@ uint64_t speed_backlog_ms(const struct shard *shard, struct member_index member)
 /* Whether this shard, or one that it works with, has lately been busy without a break for a quarter of a deadline. An
  * impaired node has another cause for its delays. */
 bool speed_is_saturated(const struct shard *shard);
+/* For how long this shard has been busy without a break, as of the last tick. */
+uint64_t speed_busy_ms(const struct shard *shard);
 /* Whether work that began then may go on after `deadline_ms`, because a shard is saturated. */
 bool speed_excuses_delay(const struct shard *shard, struct instant began, uint64_t deadline_ms);
 /* Whether another member has lately waited much longer for its disk than this node. */

@@ -158,6 +158,14 @@ void held_replies_mover_done(struct shard *shard, struct view key, int64_t waite
     }
 }
 
+void held_replies_forget_movers(struct shard *shard, struct view key) {
+    for (struct map_node *node = first_group(shard, key); node != NULL; node = map_next(node)) {
+        struct reply_group *group = CONTAINER_OF(node, struct reply_group, node);
+        buffer_clear(&group->movers);
+        timers_schedule(&shard->timers, &group->alarm.timer, shard_now(shard));
+    }
+}
+
 /* ---- answering ---- */
 
 static void on_alarm(struct shard *shard, struct alarm *alarm) {

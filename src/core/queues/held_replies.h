@@ -34,5 +34,7 @@ bool held_replies_mover_woken(struct shard *shard, struct view key, int64_t wait
 /* The mover's wait has timed out, so it tries the key and then waits again. A push in between waits for it too. */
 void held_replies_mover_retries(struct shard *shard, struct view key, int64_t waiter, const struct origin *origin);
 void held_replies_mover_done(struct shard *shard, struct view key, int64_t waiter, const struct origin *origin);
+/* The key has another leader, so no mover will report here. */
+void held_replies_forget_movers(struct shard *shard, struct view key);
 
 #endif

@@ -4,6 +4,7 @@
 #include "queues/woken_clients.h"
 #include "types/type_call.h"
 #include "shared/shard_state.h"
+#include "wire/frame.h"
 
 /* XREAD takes nothing away, so one entry serves all its clients, whichever ids they ask for. */
 enum { QUESTION_OF_READERS = 0 };
@@ -145,19 +146,43 @@ static struct wait *find_earlier(const struct shard *shard, const struct wait *t
     const uint64_t hash = hash_of_client(blob_view(&than->crowd->key), than->waiter);
     MAP_FOR_EACH_MATCH (struct wait, wait, node, &shard->waits->by_client, hash) {
         if (wait != than && wait->crowd == than->crowd && wait->waiter == than->waiter &&
-            wait->origin.source.lane == than->origin.source.lane) {
+            (wait->state == WAIT_RENEWING || wait->origin.source.lane == than->origin.source.lane)) {
             return wait;
         }
     }
     return NULL;
 }
 
+static struct instant instant_ago(const struct shard *shard, uint64_t ns) {
+    return (struct instant){shard_now(shard).ns - min_u64(ns, shard_now(shard).ns)};
+}
+
+static struct crowd *find_or_add_crowd(struct shard *shard, struct view key, uint64_t question) {
+    struct crowd *crowd = next_crowd(shard, key, NULL);
+    while (crowd != NULL && crowd->question != question) {
+        crowd = next_crowd(shard, key, crowd);
+    }
+    if (crowd == NULL) {
+        crowd = pool_take(&shard->waits->crowd_pool);
+        crowd->key = blob_copy(&shard->blobs, key);
+        crowd->question = question;
+        timers_init(&crowd->waits);
+        map_insert(&shard->waits->crowds, &crowd->node, hash64(key, 0));
+    }
+    return crowd;
+}
+
 /* A client that asks again keeps its place before those that blocked after it. */
-static void take_place(struct shard *shard, struct wait *wait, uint32_t waited_ms) {
-    const uint64_t now_ns = shard_now(shard).ns;
-    timers_schedule(&wait->crowd->waits, &wait->place,
-                    (struct instant){now_ns - min_u64(waited_ms * NS_PER_MS, now_ns)});
-    map_insert(&shard->waits->by_client, &wait->node, hash_of_client(blob_view(&wait->crowd->key), wait->waiter));
+static struct wait *add_wait(struct shard *shard, struct crowd *crowd, int64_t waiter, uint64_t waited_ns,
+                             uint32_t timeout_ms) {
+    struct wait *wait = pool_take(&shard->waits->wait_pool);
+    wait->crowd = crowd;
+    wait->waiter = waiter;
+    wait->alarm.ring = on_alarm;
+    timers_schedule(&crowd->waits, &wait->place, instant_ago(shard, waited_ns));
+    map_insert(&shard->waits->by_client, &wait->node, hash_of_client(blob_view(&crowd->key), waiter));
+    timers_schedule(&shard->timers, &wait->alarm.timer, instant_after_ms(shard_now(shard), timeout_ms));
+    return wait;
 }
 
 bool waits_go_first(const struct shard *shard, const struct operation *operation) {
@@ -169,30 +194,18 @@ void waits_begin(struct shard *shard, const struct operation *operation, const s
     held_replies_mover_done(shard, key, operation->wait_for_item.waiter, origin);
     const bool only_reads = view_equal(type_arguments_name(operation->value), VIEW("gramme.news"));
     const uint64_t question = only_reads ? QUESTION_OF_READERS : hash64(operation->value, 0);
-    struct crowd *crowd = next_crowd(shard, key, NULL);
-    while (crowd != NULL && crowd->question != question) {
-        crowd = next_crowd(shard, key, crowd);
-    }
-    struct wait *wait = pool_take(&shard->waits->wait_pool);
-    if (crowd == NULL) {
-        crowd = pool_take(&shard->waits->crowd_pool);
-        crowd->key = blob_copy(&shard->blobs, key);
-        crowd->question = question;
-        timers_init(&crowd->waits);
-        map_insert(&shard->waits->crowds, &crowd->node, hash64(key, 0));
-    }
-    wait->crowd = crowd;
+    struct crowd *crowd = find_or_add_crowd(shard, key, question);
+    struct wait *wait = add_wait(shard, crowd, operation->wait_for_item.waiter,
+                                 operation->wait_for_item.waited_ms * NS_PER_MS, operation->wait_for_item.timeout_ms);
     wait->origin = *origin;
-    wait->waiter = operation->wait_for_item.waiter;
     wait->is_for_move = (operation->flags & OPERATION_FOR_MOVE) != 0;
     crowd->mover_count += wait->is_for_move ? 1 : 0;
     wait->goes_first = waits_go_first(shard, operation);
     wait->keeps_place = wait->goes_first && view_equal(type_arguments_name(operation->value), VIEW("gramme.ready"));
-    wait->alarm.ring = on_alarm;
-    take_place(shard, wait, operation->wait_for_item.waited_ms);
-    timers_schedule(&shard->timers, &wait->alarm.timer,
-                    instant_after_ms(shard_now(shard), operation->wait_for_item.timeout_ms));
     struct wait *earlier = find_earlier(shard, wait);
+    if (earlier != NULL && earlier->state == WAIT_RENEWING) { /* `waited_ms` leaves out this request's own delay */
+        timers_schedule(&crowd->waits, &wait->place, earlier->place.due);
+    }
     if (earlier != NULL) {
         end(shard, earlier, WAIT_OVER);
     }
@@ -230,7 +243,8 @@ void waits_wake(struct shard *shard, struct view key, uint32_t count) {
     }
 }
 
-void waits_wake_partitions(struct shard *shard, partition_filter *filter, const void *argument) {
+/* A key is listed once for each of its crowds. */
+static struct view *find_keys(struct shard *shard, partition_filter *filter, const void *argument, size_t *ret_count) {
     struct view *keys = NULL;
     size_t count = 0;
     struct map_cursor cursor = {0};
@@ -241,6 +255,13 @@ void waits_wake_partitions(struct shard *shard, partition_filter *filter, const 
             keys[count++] = arena_copy(&shard->scratch, key);
         }
     }
+    *ret_count = count;
+    return keys;
+}
+
+void waits_wake_partitions(struct shard *shard, partition_filter *filter, const void *argument) {
+    size_t count;
+    const struct view *keys = find_keys(shard, filter, argument, &count);
     for (size_t i = 0; i < count; i++) {
         waits_wake(shard, keys[i], UINT32_MAX);
     }
@@ -254,6 +275,70 @@ static bool is_partition(const struct shard *shard, struct partition partition, 
 void waits_wake_partition(struct shard *shard, struct partition partition) {
     waits_wake_partitions(shard, is_partition, &partition);
 }
+
+/* ---- another leader ---- */
+
+/* Whether a wait keeps its place depends on its question. The crowd is freed with its last wait. */
+static void hand_over_crowd(struct shard *shard, struct crowd *crowd, struct buffer *messages,
+                            struct handed_clients *clients) {
+    const uint32_t owed = crowd->owed;
+    for (size_t i = 0, count = crowd->waits.size; i < count; i++) {
+        struct wait *wait = CONTAINER_OF(timers_first(&crowd->waits), struct wait, place);
+        if (!wait->keeps_place) {
+            return;
+        }
+        handed_wait_write(messages, &(struct handed_wait){wait->waiter, i < owed ? HANDED_OWED : HANDED_ASLEEP,
+                                                          crowd->question, shard_now(shard).ns - wait->place.due.ns});
+        if (wait->state == WAIT_ASLEEP) {
+            clients->origins = arena_grow(&shard->scratch, clients->origins, clients->count, sizeof(struct origin));
+            clients->origins[clients->count++] = wait->origin;
+        }
+        free_wait(shard, wait);
+    }
+}
+
+/* The woken clients come first, because the successor must not wake others before it knows them. */
+struct handed_clients waits_hand_over(struct shard *shard, struct partition partition, struct buffer *messages) {
+    struct handed_clients clients = {0};
+    size_t count;
+    const struct view *keys = find_keys(shard, is_partition, &partition, &count);
+    woken_clients_hand_over(shard, partition, messages);
+    for (size_t i = 0; i < count; i++) {
+        const size_t frame = frame_begin(messages, MESSAGE_WAITS);
+        write_sized(messages, keys[i]);
+        for (struct crowd *crowd = next_crowd(shard, keys[i], NULL), *next; crowd != NULL; crowd = next) {
+            next = next_crowd(shard, keys[i], crowd);
+            hand_over_crowd(shard, crowd, messages, &clients);
+        }
+        (void)frame_end(messages, frame);
+        held_replies_forget_movers(shard, keys[i]);
+    }
+    return clients;
+}
+
+void waits_ask_again(struct shard *shard, struct handed_clients clients) {
+    for (size_t i = 0; i < clients.count; i++) {
+        answer(shard, clients.origins[i], WAIT_OVER_IN_PLACE);
+    }
+}
+
+void waits_on_handover(struct shard *shard, const struct source *source, struct view body) {
+    struct reader reader = reader_of(body);
+    const struct view key = read_sized(&reader);
+    for (struct handed_wait handed; source->lane != NULL && handed_wait_read(&reader, &handed);) {
+        if (handed.state == HANDED_WOKEN) {
+            woken_clients_add(shard, key, handed.waiter);
+            continue;
+        }
+        struct crowd *crowd = find_or_add_crowd(shard, key, handed.question);
+        struct wait *wait = add_wait(shard, crowd, handed.waiter, handed.waited_ns, WOKEN_MS_MAX);
+        wait->state = WAIT_RENEWING;
+        wait->goes_first = wait->keeps_place = true;
+        crowd->owed += handed.state == HANDED_OWED ? 1 : 0;
+    }
+}
+
+/* ---- leaving ---- */
 
 void waits_leave(struct shard *shard, struct view key, int64_t waiter) {
     MAP_FOR_EACH_MATCH (struct wait, wait, node, &shard->waits->by_client, hash_of_client(key, waiter)) {

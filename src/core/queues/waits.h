@@ -3,7 +3,10 @@
  * that is woken but waits no more passes its turn on.
  *
  * A wait ends by itself after its time, and the client's node asks again. A lost one therefore costs a moment, and
- * never an element. */
+ * never an element.
+ *
+ * Leaders also change while nothing fails (members/preferred_leader.h), and the clients must keep their order then. A
+ * leader that resigns therefore sends their places to its successor, which keeps each until that client asks again. */
 #ifndef GRAMME_CORE_QUEUES_WAITS_H
 #define GRAMME_CORE_QUEUES_WAITS_H
 
@@ -12,6 +15,7 @@
 #include "base/pool.h"
 #include "base/view.h"
 #include "queues/held_replies.h"
+#include "wire/operations/waits_message.h"
 
 struct operation;
 struct origin;
@@ -38,6 +42,15 @@ bool waits_has_any(const struct shard *shard, struct view key);
 /* Wakes up to `count` clients for each question that the key was asked, and all clients of XREAD. Clients that must
  * await their turn (woken_clients.h) are woken by a later call, whose `count` may be 0. */
 void waits_wake(struct shard *shard, struct view key, uint32_t count);
+/* Ends the waits of the partition's clients that keep a place, and adds those places to `messages`. Returns where the
+ * clients are. The caller sends the messages, and then calls waits_ask_again(), which may send others. */
+struct handed_clients {
+    struct origin *origins; /* in the scratch arena */
+    size_t count;
+};
+struct handed_clients waits_hand_over(struct shard *shard, struct partition partition, struct buffer *messages);
+void waits_ask_again(struct shard *shard, struct handed_clients clients);
+void waits_on_handover(struct shard *shard, const struct source *source, struct view body);
 /* Wakes every client of the partition, so that it asks the next leader. */
 void waits_wake_partition(struct shard *shard, struct partition partition);
 /* Wakes every client of the partitions that pass the filter. */

@@ -3,6 +3,7 @@
 #include "queues/waits.h"
 #include "shared/shard_state.h"
 #include "types/type_call.h"
+#include "wire/frame.h"
 
 struct woken_key {
     struct map_node node;
@@ -92,11 +93,46 @@ void woken_clients_add(struct shard *shard, struct view name, int64_t waiter) {
                     instant_after_ms(shard_now(shard), part_ms < WOKEN_MS_MAX ? part_ms : WOKEN_MS_MAX));
 }
 
+static void finish(struct shard *shard, struct woken_client *client) {
+    client->waiter = WAITER_DONE;
+    timers_schedule(&shard->timers, &client->alarm.timer, shard_now(shard));
+}
+
 void woken_clients_remove(struct shard *shard, struct view name, int64_t waiter) {
     struct woken_client *client = find_client(find_key(shard, name), waiter);
     if (client != NULL) {
-        client->waiter = WAITER_DONE;
-        timers_schedule(&shard->timers, &client->alarm.timer, shard_now(shard));
+        finish(shard, client);
+    }
+}
+
+bool woken_clients_take_report(struct shard *shard, const struct operation *operation) {
+    const bool is_report = operation->kind == OPERATION_WAIT_FOR_ITEM && operation->value.size == 0;
+    if (is_report) {
+        woken_clients_remove(shard, operation->key, operation->wait_for_item.waiter);
+    }
+    return is_report;
+}
+
+static void hand_over_key(struct shard *shard, struct woken_key *key, struct buffer *messages) {
+    const size_t frame = frame_begin(messages, MESSAGE_WAITS);
+    write_sized(messages, blob_view(&key->name));
+    LIST_FOR_EACH (struct woken_client, client, link, &key->clients) {
+        if (client->waiter != WAITER_DONE) {
+            handed_wait_write(messages, &(struct handed_wait){.waiter = client->waiter, .state = HANDED_WOKEN});
+            finish(shard, client);
+        }
+    }
+    (void)frame_end(messages, frame);
+    held_replies_forget_movers(shard, blob_view(&key->name));
+}
+
+void woken_clients_hand_over(struct shard *shard, struct partition partition, struct buffer *messages) {
+    struct map_cursor cursor = {0};
+    for (struct map_node *node; (node = map_each(&shard->woken_clients->keys, &cursor)) != NULL;) {
+        struct woken_key *key = CONTAINER_OF(node, struct woken_key, node);
+        if (ring_partition_of_key(shard->ring, blob_view(&key->name)).value == partition.value) {
+            hand_over_key(shard, key, messages);
+        }
     }
 }
 

@@ -33,6 +33,10 @@ bool woken_clients_are_alone(const struct shard *shard);
 void woken_clients_add(struct shard *shard, struct view name, int64_t waiter);
 /* The waiting requests go on in a later step, and never in the middle of waking clients. */
 void woken_clients_remove(struct shard *shard, struct view name, int64_t waiter);
+/* Returns true if the operation is only the report of a client that is done, and removes that client. */
+bool woken_clients_take_report(struct shard *shard, const struct operation *operation);
+/* Moves the woken clients of the partition's keys into WAITS messages (queues/waits.h). */
+void woken_clients_hand_over(struct shard *shard, struct partition partition, struct buffer *messages);
 bool woken_clients_include(const struct shard *shard, struct view name, int64_t waiter);
 bool woken_clients_exist(const struct shard *shard, struct view name);
 /* The waiters among which the operation's request must wait, or NULL. */

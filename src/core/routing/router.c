@@ -3,6 +3,7 @@
 #include "coordinator/consistency.h"
 #include "coordinator/coordinator.h"
 #include "coordinator/reads/large_reads.h"
+#include "members/preferred_leader.h"
 #include "routing/read_batch.h"
 #include "coordinator/regions/region_choice.h"
 #include "routing/relay.h"
@@ -223,6 +224,9 @@ static void route(struct shard *shard, const struct operation *operation, const 
         return;
     }
     struct ring *ring = hopped ? shard->ring : region_choose(shard, operation);
+    if (origin->kind == ORIGIN_CLIENT && ring == shard->ring && operation->key.size > 0) {
+        preferred_leader_count(shard, partition);
+    }
     if (ring != shard->ring) {
         shard->region_rings->asked_at[region_serving(ring).value] = shard_now(shard);
         route_to_region(shard, operation, origin, partition, ring);

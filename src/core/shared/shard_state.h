@@ -179,6 +179,7 @@ struct shard {
     struct council *council; /* first shard */
     struct records *records;
     struct entry_election *entry_election;
+    struct preferred_leader *preferred_leader;
     struct everyone *everyone;
     struct absence *absence;
     struct stage *stage;

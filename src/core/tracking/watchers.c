@@ -1,6 +1,7 @@
 #include "tracking/watchers.h"
 
 #include "base/mutant.h"
+#include "consensus/acceptor.h"
 #include "replica/key_version.h"
 #include "replica/replica.h"
 #include "tracking/expiries.h"
@@ -319,8 +320,12 @@ static void reset_subscriptions(struct shard *shard) {
 /* This replica may miss writes if the peer has been their coordinator, or if it reaches no other replica now. */
 static bool depends_on_peer(const struct shard *shard, struct partition partition, struct member_index peer) {
     const struct member_index *replicas = ring_preference(shard->ring, partition);
+    const struct acceptor *acceptor = acceptor_of(shard, partition);
     bool is_replica = false;
     uint32_t reachable = 0;
+    if (acceptor != NULL && node_id_equal(acceptor->promise.node, ring_member(shard->ring, peer)->id)) {
+        return true;
+    }
     for (uint32_t i = 0; i < ring_replica_count(shard->ring); i++) {
         if (!member_index_equal(replicas[i], peer)) {
             reachable += peer_is_alive(shard, replicas[i]) ? 1 : 0;

@@ -167,6 +167,7 @@ static const struct {
     /* Leaders and logs. */
     {"gramme_sloppy_requests", NULL, "Requests that went on without a leader, because their partition had no majority"},
     {"gramme_partitions_led", NULL, "Partitions that this node leads"},
+    {"gramme_preferred_leader", NULL, "1 if this node leads all its partitions, because most clients use it"},
     {"gramme_current_leaders", NULL, "Partitions that this node leads and can read without fetching other copies"},
     {"gramme_elections", NULL, "Elections that this node has won"},
     {"gramme_failed_elections", NULL, "Elections that this node gave up, for lack of a majority or for another leader"},

@@ -11,7 +11,7 @@ enum ballot_kind {
     BALLOT_ELECT,        /* promise the term, and send the log */
     BALLOT_COPY,         /* send the promise and the log (consensus/vote_copies.h) */
     /* These two get no vote. */
-    BALLOT_RESIGN,    /* the sender comes earlier in the preference list, and has all the receiver's data */
+    BALLOT_RESIGN,    /* the sender is preferred as the leader, and has all the receiver's data */
     BALLOT_TAKE_OVER, /* the sender has resigned in the receiver's favour */
 };
 

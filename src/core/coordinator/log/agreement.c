@@ -16,6 +16,7 @@
 #include "links/progress.h"
 #include "links/speed.h"
 #include "queues/waits.h"
+#include "queues/woken_clients.h"
 #include "regions/shipping.h"
 
 /* ---- terms ---- */
@@ -25,6 +26,8 @@ static void on_term(struct shard *shard, struct waiter *waiter, bool has_succeed
     request->has_yielded = true;
     if (has_succeeded && request->operation.kind == OPERATION_MERGE) {
         merge_write_begin(shard, request);
+    } else if (has_succeeded && woken_clients_take_report(shard, &request->operation)) {
+        request_finish_with(shard, request, OUTCOME_DONE, "");
     } else if (has_succeeded) {
         request_queue_again(shard, request);
     } else {
@@ -109,6 +112,19 @@ static void end_with_term(struct shard *shard, const struct leader *leader, stru
     }
 }
 
+/* The successor gets the places before the vote of this replica, and so before it serves. */
+static void hand_over_blocked_clients(struct shard *shard, const struct leader *leader) {
+    struct buffer messages = {0};
+    const struct handed_clients clients = waits_hand_over(shard, leader->partition, &messages);
+    struct buffer *output =
+        buffer_size(&messages) > 0 ? lane_output(shard, leader->successor, leader->partition, 0) : NULL;
+    if (output != NULL) {
+        buffer_append_view(output, buffer_view(&messages));
+    }
+    buffer_release(&messages);
+    waits_ask_again(shard, clients);
+}
+
 /* A request that ends may end others, so this collects their ids first. The followers of a batch end with the request
  * that leads it, so those that have written go first. */
 void agreement_end_term(struct shard *shard, const struct leader *leader) {
@@ -125,6 +141,9 @@ void agreement_end_term(struct shard *shard, const struct leader *leader) {
         if (request != NULL && (i >= count || request->write.is_sent)) {
             end_with_term(shard, leader, request);
         }
+    }
+    if (leader->has_successor) {
+        hand_over_blocked_clients(shard, leader);
     }
     waits_wake_partition(shard, leader->partition);
 }

@@ -6,6 +6,7 @@
 #include "coordinator/regions/region_choice.h"
 #include "links/lane.h"
 #include "members/flush.h"
+#include "members/preferred_leader.h"
 #include "replica/change_times.h"
 #include "replica/collections/collection_parts.h"
 #include "routing/router.h"
@@ -64,7 +65,7 @@ void snapshot_read_key(struct shard *shard, struct transaction_key *key) {
                                    .deadline_ms = 2 * commit_wait_ms(shard) + 1};
     struct origin origin = origin_of(shard->transactions->of_keys, key->id);
     origin.may_postpone = true;
-    key->holder = ring_member(shard->ring, ring_preference(shard->ring, key->partition)[0])->id;
+    key->holder = ring_member(shard->ring, preferred_leader_member(shard, key->partition, 0))->id;
     key->state = KEY_ASKED;
     transaction->awaited++;
     transaction->snapshot.asked = shard_now(shard);
