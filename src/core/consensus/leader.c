@@ -421,8 +421,12 @@ void leader_take_ack(struct shard *shard, struct member_index from, const struct
     if (ack->kind == ACK_GAP) {
         take_gap(shard, leader, &leader->progress[place], ack->probe);
     }
+    const uint64_t commit = leader->commit;
     if (leader_owns_log(leader)) {
         leader_advance(shard, leader);
+    }
+    if (leader->commit > commit) {
+        shard->leaders->committed_at[from.value] = shard_now(shard);
     }
     const bool counts = ack->kind <= ACK_GAP && ack->is_in_sync;
     if (!counts && leader_owns_log(leader) && leader_awaits_majority(leader) && !can_reach_majority(shard, leader)) {

@@ -4,6 +4,7 @@
 #include "consensus/stream.h"
 #include "links/lane.h"
 #include "links/speed.h"
+#include "members/preferred_leader.h"
 #include "replica/sync/missed_writes.h"
 #include "replica/sync/trees.h"
 #include "shared/shard_state.h"
@@ -22,6 +23,13 @@ static uint64_t expected_answer_ns(struct shard *shard, struct member_index memb
     return peer_of(shard, member)->latency_p95_ns + (stores ? speed_fsync_ms(shard, member) * NS_PER_MS : 0);
 }
 
+/* A node that leads all partitions chooses alike for them, so that its other followers get large batches. A follower
+ * that stalls loses its place as soon as another one has overtaken it. */
+static bool wins_tie(const struct shard *shard, struct member_index member, struct member_index other) {
+    const struct instant *committed_at = shard->leaders->committed_at;
+    return committed_at[member.value].ns > committed_at[other.value].ns && preferred_leader_claims(shard, shard->self);
+}
+
 /* Of equally fast followers, this prefers one whose connection has output in this turn anyway. */
 static uint32_t fastest_of(struct shard *shard, const struct leader *leader, uint32_t candidates, bool stores) {
     uint32_t best = 0;
@@ -34,7 +42,7 @@ static uint32_t fastest_of(struct shard *shard, const struct leader *leader, uin
                                  peer_is_leaving(peer_of(shard, member));
         const uint64_t cost =
             is_doubtful ? UINT32_MAX : 2 * latency + (lane_is_awake(shard, member, leader->partition) ? 0 : 1);
-        if (cost < best_cost) {
+        if (cost < best_cost || (cost == best_cost && wins_tie(shard, member, leader->voters.members[best]))) {
             best = place;
             best_cost = cost;
         }

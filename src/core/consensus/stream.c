@@ -2,8 +2,12 @@
 
 #include "base/map.h"
 #include "links/lane.h"
+#include "members/preferred_leader.h"
 #include "replica/label.h"
 #include "shared/shard_state.h"
+
+/* The followers of a node that leads all partitions store nothing else, so a longer wait saves most of their fsyncs. */
+enum { SOLE_LEADER_LATER_MS = 4 };
 
 struct pending_sections {
     struct buffer bytes;
@@ -94,9 +98,10 @@ static void send_sections(struct shard *shard, const struct log_stream *stream, 
     if (buffer_size(&sections->bytes) == 0) {
         return;
     }
+    const uint32_t later_ms = preferred_leader_claims(shard, shard->self) ? SOLE_LEADER_LATER_MS : LATER_MS;
     struct buffer *output = sections->is_urgent || buffer_size(&sections->bytes) >= LATER_BYTES_MOST
                                 ? lane_output(shard, stream->member, stream->partition, 0)
-                                : lane_output_later(shard, stream->member, stream->partition, 0);
+                                : lane_output_within(shard, stream->member, stream->partition, 0, later_ms);
     if (output != NULL && !load_output_is_backed_up(shard, output)) {
         const size_t frame = frame_begin(output, kind);
         if (kind == MESSAGE_APPEND) {

@@ -140,8 +140,9 @@ struct leaders {
     struct list busy;      /* they wait for a commit or a confirmation, or have done so until lately */
     struct list retiring;  /* their followers may have entries left */
     struct alarm check;
-    struct instant sweeps_at; /* for old receipts */
-    struct buffer change;     /* scratch space */
+    struct instant sweeps_at;                   /* for old receipts */
+    struct buffer change;                       /* scratch space */
+    struct instant committed_at[LIMIT_MEMBERS]; /* when each member's ACK has last completed a commit */
     uint32_t serving;
     uint32_t current;
     uint32_t next_ahead;    /* the next partition whose election may begin before a request needs it */

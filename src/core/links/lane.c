@@ -647,7 +647,7 @@ bool lane_is_awake(const struct shard *shard, struct member_index member, struct
     return link != NULL && link->awake;
 }
 
-static struct buffer *lane_open_output_later(struct shard *shard, struct lane *lane, size_t bytes) {
+static struct buffer *lane_open_output_later(struct shard *shard, struct lane *lane, size_t bytes, uint32_t ms) {
     struct link *link = lane_is_reachable(lane) ? lane->link : NULL;
     bool may_wait =
         link != NULL && !link->awake && !shard->is_rolled_back && buffer_size(&link->output) + bytes < LATER_BYTES_MOST;
@@ -655,16 +655,22 @@ static struct buffer *lane_open_output_later(struct shard *shard, struct lane *l
         return lane_open_output(shard, lane, bytes);
     }
     link->has_later = true;
-    if (!timer_is_scheduled(&shard->later.timer)) {
-        timers_schedule(&shard->timers, &shard->later.timer, instant_after_ms(shard_now(shard), LATER_MS));
+    const struct instant due = instant_after_ms(shard_now(shard), ms);
+    if (!timer_is_scheduled(&shard->later.timer) || due.ns < shard->later.timer.due.ns) {
+        timers_schedule(&shard->timers, &shard->later.timer, due);
     }
     return &link->output;
 }
 
+struct buffer *lane_output_within(struct shard *shard, struct member_index member, struct partition partition,
+                                  size_t bytes, uint32_t ms) {
+    struct lane *lane = lane_to(shard, member, partition);
+    return lane == NULL ? NULL : lane_open_output_later(shard, lane, bytes, ms);
+}
+
 struct buffer *lane_output_later(struct shard *shard, struct member_index member, struct partition partition,
                                  size_t bytes) {
-    struct lane *lane = lane_to(shard, member, partition);
-    return lane == NULL ? NULL : lane_open_output_later(shard, lane, bytes);
+    return lane_output_within(shard, member, partition, bytes, LATER_MS);
 }
 
 static void on_later(struct shard *shard, struct alarm *alarm) {
@@ -692,7 +698,8 @@ struct buffer *source_output(struct shard *shard, const struct source *source, s
     struct lane *small = source->lane->peer->lanes[0][source->lane->peer_shard];
     bool is_large = bytes >= BULK_BYTES && lane_is_reachable(source->lane->peer->lanes[1][source->lane->peer_shard]);
     if (lane_is_reachable(small) || (small != NULL && is_large)) {
-        return source->is_patient ? lane_open_output_later(shard, small, bytes) : lane_open_output(shard, small, bytes);
+        return source->is_patient ? lane_open_output_later(shard, small, bytes, LATER_MS)
+                                  : lane_open_output(shard, small, bytes);
     }
     /* Whoever stood still for a while reads on where it stopped, and waits for what it had asked. The link by which it
      * did may be the only one that it was heard on since. */

@@ -239,6 +239,9 @@ struct buffer *lane_output(struct shard *shard, struct member_index member, stru
  * such messages cost one system call at either end; their order among all others stays. */
 struct buffer *lane_output_later(struct shard *shard, struct member_index member, struct partition partition,
                                  size_t bytes);
+/* Likewise, but it may wait for that many milliseconds. */
+struct buffer *lane_output_within(struct shard *shard, struct member_index member, struct partition partition,
+                                  size_t bytes, uint32_t ms);
 /* The same for what must be known there whenever it goes on: the member may be silent. */
 struct buffer *lane_output_even_silent(struct shard *shard, struct member_index member, struct partition partition);
 /* Something is sent there in this turn anyway. */
