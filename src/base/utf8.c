@@ -25,9 +25,19 @@ uint32_t utf8_first(struct view bytes, size_t *ret_size) {
     return character;
 }
 
+static bool are_ascii(const uint8_t bytes[sizeof(uint64_t)]) {
+    uint64_t word;
+    memcpy(&word, bytes, sizeof(word));
+    return (word & UINT64_C(0x8080808080808080)) == 0;
+}
+
 bool utf8_is_valid(struct view bytes) {
     size_t size = 0;
     for (size_t at = 0; at < bytes.size; at += size) {
+        if (bytes.size - at >= sizeof(uint64_t) && are_ascii(bytes.data + at)) {
+            size = sizeof(uint64_t);
+            continue;
+        }
         bool is_one = utf8_first(view_slice(bytes, at, bytes.size - at), &size) != UTF8_REPLACEMENT || size > 1;
         if (!is_one) {
             return false;
