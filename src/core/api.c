@@ -2,6 +2,7 @@
 #include "core/api.h"
 
 #include "consensus/expiry_time.h"
+#include "consensus/terms.h"
 #include "coordinator/coordinator.h"
 #include "expiry/expiry_announcer.h"
 #include "coordinator/regions/region_choice.h"
@@ -166,7 +167,8 @@ uint64_t core_deletion_room(const struct shard *shard, struct view key) {
     const struct partition partition = ring_partition_of_key(shard->ring, key);
     const uint64_t of_majority = member_space_deletion_room(shard, partition);
     const uint64_t own = disk_space_for_deletions(&shard->load.disk);
-    return own < of_majority && core_coordinates(shard, partition) ? own : of_majority;
+    return own < of_majority && (leader_serves(shard, partition) || core_coordinates(shard, partition)) ? own
+                                                                                                        : of_majority;
 }
 
 /* The first shard may have chosen a new member that this shard has not heard of yet. */

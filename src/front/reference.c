@@ -11,7 +11,7 @@ static const char *const introduction[] = {
     "`gramme commands` prints it from the tables in `src/front`, and `make docs` saves it.",
     "Any node accepts any command. A read waits for R replicas of the key and a write waits for W, as set by the key's "
     "keyspace; see [Concepts](../concepts.md). A command that reads a key before it writes runs at the key's "
-    "coordinator, its first reachable replica, which orders such commands. Apart from that, a command without a note "
+    "coordinator, which orders such commands. Apart from that, a command without a note "
     "behaves as in Redis. See also [Compatibility](../guide/compatibility.md), [Errors](../guide/errors.md) and "
     "[Limitations](../limitations.md).",
     "**The notes on quorums, siblings, concurrent writes and network partitions describe eventually consistent keys,** "

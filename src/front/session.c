@@ -244,10 +244,10 @@ static void session_drop(struct front *front, struct session *session) {
 }
 
 /* A client that has sent a whole MULTI block at once waits for its last reply, so one system call can carry them all.
- */
+ * Earlier replies must not wait, because an EXEC can take long. */
 static bool session_awaits_exec(const struct session *session) {
     return session->head != NULL && session->head->command != NULL && session->head->command->run == run_exec &&
-           listening_count(&session->listening) == 0 && session->cache == NULL;
+           view_starts_with(buffer_view(&session->output), VIEW("+OK\r\n+QUEUED\r\n"));
 }
 
 /* The last thing of a step: the driver is told what it must look at. */

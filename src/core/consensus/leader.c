@@ -15,6 +15,7 @@ enum {
     RETIRED_NEWS_MS = 100, /* in a busy partition, the next change takes that news along */
     RETIRE_RETRY_MS = 800, /* a follower reports its merges sooner */
     DEFERRAL_MS = 5,       /* longer than the pause between two writes of a busy client */
+    LAST_MERGES_MS = 100,  /* of a leader that resigns, whose disk may hang */
     HURRIED_BYTES = 1024 * 1024,
     RECEIPT_BYTES_PER_LOG = 16 * 1024 * 1024,
 };
@@ -107,8 +108,13 @@ uint64_t leader_append(struct shard *shard, struct leader *leader, const struct 
 void leader_append_commit(struct shard *shard, struct leader *leader, const struct log_entry *prepared) {
     struct leaders *leaders = shard->leaders;
     const struct log_change commit = {.kind = LOG_COMMIT, .id = prepared->change.id};
+    const bool follows_awaited_change = buffer_size(&leader->changes) > 0 && !list_node_linked(&leader->deferred);
     (void)add_change(shard, leader, encode(shard, &commit), prepared->is_unsynced);
     merging_continue_later(shard, leader->acceptor);
+    if (follows_awaited_change) {
+        log_store_ask_for_flush(shard);
+        return;
+    }
     if (!list_node_linked(&leader->deferred)) {
         list_push_back(&leaders->deferred, &leader->deferred);
     }
@@ -319,7 +325,7 @@ void leader_advance(struct shard *shard, struct leader *leader) {
     if (leader_owns_log(leader)) {
         advance_retired(shard, leader);
     }
-    if (leader->role == LEADER_RESIGNS && !leader_awaits_majority(leader)) {
+    if (leader->role == LEADER_RESIGNS && !term_has_unfinished_writes(leader)) {
         term_end(shard, leader);
     }
 }
@@ -472,7 +478,9 @@ static void check_progress(struct shard *shard, struct leader *leader) {
 }
 
 static void check_retirement(struct shard *shard, struct leader *leader) {
-    if ((leader->news & NEWS_RETIRED) != 0) {
+    if (leader->role == LEADER_RESIGNS && shard_has_elapsed(shard, leader->moved_at, LAST_MERGES_MS)) {
+        term_end(shard, leader);
+    } else if ((leader->news & NEWS_RETIRED) != 0) {
         if (shard_has_elapsed(shard, leader->sent_at, RETIRED_NEWS_MS)) {
             leader->news |= NEWS_COMMITTED;
             term_schedule(shard, leader);

@@ -1,5 +1,6 @@
 #include "consensus/terms.h"
 
+#include "consensus/merging.h"
 #include "consensus/pre_vote.h"
 #include "links/lane.h"
 #include "shared/shard_state.h"
@@ -122,8 +123,12 @@ void term_end_without_majority(struct shard *shard, struct leader *leader) {
     term_end(shard, leader);
 }
 
+bool term_has_unfinished_writes(const struct leader *leader) {
+    return leader_awaits_majority(leader) || merging_position(leader->acceptor) < leader->commit;
+}
+
 void term_resign(struct shard *shard, struct leader *leader) {
-    if (leader->role == LEADER_SERVES && leader_awaits_majority(leader)) {
+    if (leader->role == LEADER_SERVES && term_has_unfinished_writes(leader)) {
         term_set_role(shard, leader, LEADER_RESIGNS);
     } else if (leader->role != LEADER_RESIGNS) {
         term_end(shard, leader);

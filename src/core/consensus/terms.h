@@ -183,6 +183,8 @@ void term_set_current(struct shard *shard, struct leader *leader, bool is_curren
 /* The stores differ, so this asks for anti-entropy, but not too often. */
 void term_compare_stores(struct shard *shard, struct leader *leader);
 void term_schedule(struct shard *shard, struct leader *leader);
+/* A write is answered only when it is merged, and its receipt may have no reply. */
+bool term_has_unfinished_writes(const struct leader *leader);
 void term_stand(struct shard *shard, struct partition partition);
 /* Each of these takes effect in term_finish(), because the caller may be using one of the term's requests. */
 void term_end(struct shard *shard, struct leader *leader);

@@ -151,6 +151,7 @@ static void end_window(struct shard *shard, bool is_fit) {
                                         .others = state->others_requests,
                                         .is_saturated = state->counts.is_saturated,
                                         .is_fit = is_fit && shard->notify_flags == 0 &&
+                                                  shard->options.ordering != ORDERING_STRICT &&
                                                   !shard_has_elapsed(shard, state->window_began, CLAIM_LASTS_MS)};
     state->window_began = shard_now(shard);
     state->counts = (struct request_counts){0};

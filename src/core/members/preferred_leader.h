@@ -7,7 +7,8 @@
  * repeated.
  *
  * No node claims while keyspace events are on. Those of one key are in order, and come once, only because its leader
- * also announces its expiry (expiry/expiry_announcer.h), and does not change while nothing fails.
+ * also announces its expiry (expiry/expiry_announcer.h), and does not change while nothing fails. Nor does it with
+ * `ordering strict`, because a leader that resigns no longer holds back the reply to a push (queues/held_replies.h).
  *
  * CLUSTER SLOTS and background work keep to the preference list (lanes_primary()). Cluster clients would otherwise all
  * move to the claimant, and so keep its claim alive for ever. */

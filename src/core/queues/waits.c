@@ -340,12 +340,24 @@ void waits_on_handover(struct shard *shard, const struct source *source, struct 
 
 /* ---- leaving ---- */
 
-void waits_leave(struct shard *shard, struct view key, int64_t waiter) {
+static struct wait *find_renewing(const struct shard *shard, struct view key, int64_t waiter) {
     MAP_FOR_EACH_MATCH (struct wait, wait, node, &shard->waits->by_client, hash_of_client(key, waiter)) {
         if (wait->waiter == waiter && wait->state != WAIT_ASLEEP && view_equal(blob_view(&wait->crowd->key), key)) {
-            free_wait(shard, wait);
-            return;
+            return wait;
         }
+    }
+    return NULL;
+}
+
+bool waits_is_behind_woken(const struct shard *shard, struct view key, int64_t waiter) {
+    return woken_clients_exist(shard, key) && !woken_clients_include(shard, key, waiter) &&
+           find_renewing(shard, key, waiter) != NULL;
+}
+
+void waits_leave(struct shard *shard, struct view key, int64_t waiter) {
+    struct wait *wait = find_renewing(shard, key, waiter);
+    if (wait != NULL) {
+        free_wait(shard, wait);
     }
 }
 

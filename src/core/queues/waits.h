@@ -34,6 +34,8 @@ void waits_release(struct shard *shard);
 /* These two take an OPERATION_WAIT_FOR_ITEM. The first says whether its client can count among woken_clients.h. */
 bool waits_go_first(const struct shard *shard, const struct operation *operation);
 void waits_begin(struct shard *shard, const struct operation *operation, const struct origin *origin);
+/* Whether the client has kept its place, and the key's items belong to clients that were woken before it. */
+bool waits_is_behind_woken(const struct shard *shard, struct view key, int64_t waiter);
 /* The client will not ask again, so it needs its place no more. */
 void waits_leave(struct shard *shard, struct view key, int64_t waiter);
 /* Whether a client sleeps on the key in order to move an item (OPERATION_FOR_MOVE). */

@@ -236,7 +236,7 @@ static void finish_wait(struct shard *shard, struct request *request, const stru
     const struct view key = arena_copy(&shard->scratch, operation->key);
     const int64_t waiter = operation->wait_for_item.waiter;
     bool has_items = !view_equal(result->object, VIEW(":0\r\n")) && result->reason != REASON_WRONG_TYPE;
-    if (operation->wait_for_item.timeout_ms > 0 && !has_items) {
+    if (operation->wait_for_item.timeout_ms > 0 && (!has_items || waits_is_behind_woken(shard, key, waiter))) {
         waits_begin(shard, operation, &request->origin);
         request_leave(shard, request);
         woken_clients_remove(shard, key, waiter);
@@ -245,6 +245,7 @@ static void finish_wait(struct shard *shard, struct request *request, const stru
     if (operation->wait_for_item.timeout_ms > 0) {
         const uint8_t first[] = {':', '0' + WAIT_WOKEN_FIRST, '\r', '\n'};
         const struct result woken = {.outcome = OUTCOME_DONE, .object = view_of(first, sizeof(first))};
+        waits_leave(shard, key, waiter);
         if (waits_go_first(shard, operation) && !woken_clients_include(shard, key, waiter)) {
             woken_clients_add(shard, key, waiter); /* later pops could otherwise overtake it again and again */
         }
