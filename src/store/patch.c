@@ -36,39 +36,23 @@ static size_t common_suffix(const uint8_t *a, const uint8_t *b, size_t max) {
     return size;
 }
 
-static struct match match_at(struct view base, struct view record, struct match from, size_t in_base,
-                             size_t in_record) {
-    const size_t back = common_suffix(base.data + in_base, record.data + in_record,
-                                      min_u64(in_record - from.in_record, in_base - from.in_base));
-    return (struct match){in_record - back, in_base - back, 0};
-}
-
-/* Most changes overwrite bytes in place, and most others are the only one that changes the size. The bytes behind them
- * are therefore as far from the last match, or from the end, as they were in the base. */
-static bool find_unmoved(struct view base, struct view record, struct match from, struct match *ret) {
-    const size_t end = min_u64(record.size, from.in_record + SEARCH_BYTES);
-    for (size_t at = from.in_record; at + ANCHOR_BYTES <= end; at += SEARCH_STEP) {
-        const size_t places[] = {at - from.in_record + from.in_base, at + base.size - record.size};
-        for (size_t i = 0; i < 2; i++) {
-            if (places[i] >= from.in_base && places[i] <= base.size && base.size - places[i] >= ANCHOR_BYTES &&
-                memcmp(base.data + places[i], record.data + at, ANCHOR_BYTES) == 0) {
-                *ret = match_at(base, record, from, places[i], at);
-                return true;
-            }
-        }
-    }
-    return false;
-}
-
-/* A search costs as much as all the comparisons of find_unmoved(), so the steps double. */
-static bool find_moved(struct view base, struct view record, struct match from, struct match *ret) {
+/* Most changes overwrite bytes in place, so the first attempt assumes that nothing has moved. A search costs
+ * far more, so that attempt goes the whole way if the rest of both versions has the same size. */
+static bool find_anchor(struct view base, struct view record, struct match from, bool may_move, struct match *ret) {
     const size_t window = min_u64(base.size - from.in_base, 2 * SEARCH_BYTES);
-    for (size_t ahead = SEARCH_STEP; ahead <= SEARCH_BYTES && from.in_record + ahead + ANCHOR_BYTES <= record.size;
-         ahead *= 2) {
-        const size_t at = from.in_record + ahead;
-        const uint8_t *found = memmem(base.data + from.in_base, window, record.data + at, ANCHOR_BYTES);
+    const bool keeps_size = record.size - from.in_record == base.size - from.in_base;
+    const size_t reach =
+        min_u64(record.size - from.in_record, may_move || keeps_size ? SEARCH_BYTES : SEARCH_BYTES / 4);
+    const uint8_t *start = base.data + from.in_base;
+    for (size_t ahead = 0; ahead + ANCHOR_BYTES <= reach; ahead += SEARCH_STEP) {
+        const uint8_t *anchor = record.data + from.in_record + ahead;
+        const bool is_in_place = ahead + ANCHOR_BYTES <= window && memcmp(start + ahead, anchor, ANCHOR_BYTES) == 0;
+        const uint8_t *found = is_in_place ? start + ahead
+                               : may_move  ? memmem(start, window, anchor, ANCHOR_BYTES)
+                                           : NULL;
         if (found != NULL) {
-            *ret = match_at(base, record, from, (size_t)(found - base.data), at);
+            const size_t back = common_suffix(found, anchor, min_u64(ahead, (size_t)(found - start)));
+            *ret = (struct match){from.in_record + ahead - back, (size_t)(found - base.data) - back, 0};
             return true;
         }
     }
@@ -93,7 +77,7 @@ bool patch_make(struct buffer *patch, struct view base, struct view record) {
     record.size -= tail;
     struct match done = {0};
     struct match next;
-    while (find_unmoved(base, record, done, &next) || find_moved(base, record, done, &next)) {
+    while (find_anchor(base, record, done, false, &next) || find_anchor(base, record, done, true, &next)) {
         next.size = common_prefix(base.data + next.in_base, record.data + next.in_record,
                                   min_u64(base.size - next.in_base, record.size - next.in_record));
         write_step(patch, record, done.in_record, next);

@@ -40,6 +40,24 @@ static void test_what_does_not(void **state) {
     assert_int_equal(form_of(world, "PING\r\nECHO x\r\n"), ONE_BY_ONE);
 }
 
+static void test_a_whole_block_is_answered_with_one_write(void **state) {
+    struct world *world = *state;
+    const uint32_t woken = world->woken;
+    world->holds = true;
+    world_send(world, "MULTI\r\nINCR a\r\nINCR b\r\nEXEC\r\n");
+    assert_int_equal(world->woken, woken);
+    world_release(world, 0);
+    assert_true(world->woken > woken);
+}
+
+static void test_earlier_replies_do_not_wait_for_a_block(void **state) {
+    struct world *world = *state;
+    const uint32_t woken = world->woken;
+    world->holds = true;
+    world_send(world, "PING\r\nMULTI\r\nINCR a\r\nINCR b\r\nEXEC\r\n");
+    assert_int_equal(world->woken, woken + 1);
+}
+
 /* Clients send the text once, also where that is in a transaction. */
 static void test_texts_are_kept(void **state) {
     struct world *world = *state;
@@ -81,6 +99,8 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_what_goes_as_one, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_what_does_not, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_texts_are_kept, world_setup, world_teardown),
+        cmocka_unit_test_setup_teardown(test_a_whole_block_is_answered_with_one_write, world_setup, world_teardown),
+        cmocka_unit_test_setup_teardown(test_earlier_replies_do_not_wait_for_a_block, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_watched, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_a_look_before_others, world_setup, world_teardown),
     };

@@ -34,7 +34,7 @@ static void name_keys(struct model *model) {
         known->family = (enum leaf_family)(i % LEAF_FAMILY_COUNT);
         known->key_bytes = i % 5 == 0 ? 3 : 12 + i % 12;
         memset(known->key, (int)(i % 3), sizeof(known->key));
-        known->key[0] = (uint8_t)(i >> 8);
+        known->key[0] = (uint8_t)(i >> 8 | i % 4 << 6); /* keys, tree nodes, redo records and logs */
         known->key[1] = (uint8_t)i;
         known->key[known->key_bytes - 1] = (uint8_t)(i % 7);
     }

@@ -348,6 +348,24 @@ static void damage_is_told_of_and_never_an_absence(void **state) {
     rig_free(&rig);
 }
 
+static void an_absence_is_remembered_until_the_key_is_written(void **state) {
+    (void)state;
+    struct rig rig = rig_new(MEMORY_LEAF_SIMULATED_FAST, 4096);
+    struct view record;
+    struct store_statistics statistics;
+    for (int turn = 0; turn < 3; turn++) {
+        assert_int_equal(read_at(&rig, VIEW("k"), &record), STORAGE_ABSENT);
+        store_end_turn(rig.store);
+    }
+    store_statistics(rig.store, &statistics);
+    assert_int_equal(statistics.misses, 1);
+    write_at(&rig, VIEW("k"), VIEW("v"), DURABILITY_NONE, 0);
+    store_end_turn(rig.store);
+    memory_leaf_complete_all(rig.leaf);
+    reads_as(&rig, VIEW("k"), VIEW("v"));
+    rig_free(&rig);
+}
+
 static void a_failed_read_is_an_error_until_asked_again(void **state) {
     (void)state;
     struct rig rig = rig_new(MEMORY_LEAF_SIMULATED, 4096);
@@ -651,6 +669,7 @@ int main(void) {
         cmocka_unit_test(a_write_overtakes_a_read_that_is_under_way),
         cmocka_unit_test(a_pinned_record_stays_in_memory_and_follows_writes),
         cmocka_unit_test(damage_is_told_of_and_never_an_absence),
+        cmocka_unit_test(an_absence_is_remembered_until_the_key_is_written),
         cmocka_unit_test(a_failed_read_is_an_error_until_asked_again),
         cmocka_unit_test(a_failed_batch_ends_acknowledgements_for_good),
         cmocka_unit_test(a_barrier_waits_for_what_lags),
