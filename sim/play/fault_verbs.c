@@ -131,6 +131,10 @@ static void pause_node(struct player *player, struct node *node) {
     node_pause(node, expect_up(player, node, true));
 }
 
+static void stop_boot_clock(struct player *, struct node *node) {
+    node->boot_clock_stopped_at.ns = node->now_last_ns;
+}
+
 static void resume_node(struct player *player, struct node *node) {
     (void)player;
     node_pause(node, false);
@@ -311,6 +315,7 @@ const struct verb play_fault_verbs[] = {
     {"damage-hints", .on_node = damage_hints},
     {"lose-partition", .run = lose_partition},
     {"pause", .on_node = pause_node},
+    {"stop-boot-clock", .on_node = stop_boot_clock},
     {"resume", .on_node = resume_node},
     {"clock", .run = set_clock},
     {"disk", .run = set_disk},

@@ -116,6 +116,7 @@ struct node {
     int64_t clock_drift_ppm;
     int64_t drift_base_ns; /* keeps monotonic time continuous when the drift changes */
     uint64_t now_last_ns;
+    struct instant boot_clock_stopped_at; /* 0: it runs */
     bool was_clean;
     struct rng disk_rng;
     struct world_event fsync; /* of each second, for what is not `sync` */

@@ -8,6 +8,7 @@
 #include "members/witness.h"
 #include "replica/collections/tree_nodes.h"
 #include "shared/shard_state.h"
+#include "sim/checkers/leases.h"
 #include "sim/world/cpu/cost.h"
 #include "sim/checkers/invariants.h"
 #include "sim/world/node_parts.h"
@@ -320,6 +321,9 @@ static void driver_mail_wake(void *self, uint32_t to_shard) {
 static void driver_trace(void *self, const struct trace_record *record) {
     struct sim_shard *shard = self;
     struct cluster *cluster = shard->node->cluster;
+    if (record->kind == TRACE_LEASED) {
+        leases_ensure(shard, record);
+    }
     /* A store that has failed takes nothing, whatever the replica meant to write. It is this shard's that counts: the
      * others of the node hear of a failed disk only when they use it. */
     bool is_void = record->kind == TRACE_STORED && store_has_failed(shard->store);
@@ -532,6 +536,11 @@ static void start_release(struct start *start) {
     membership_release(&start->log);
 }
 
+static struct instant driver_boot_clock(void *self) {
+    struct node *node = ((struct sim_shard *)self)->node;
+    return node->boot_clock_stopped_at.ns != 0 ? node->boot_clock_stopped_at : node_now(node);
+}
+
 static struct shard_driver driver_of(struct sim_shard *shard) {
     return (struct shard_driver){.self = shard,
                                  .link_dial = driver_link_dial,
@@ -539,6 +548,7 @@ static struct shard_driver driver_of(struct sim_shard *shard) {
                                  .link_close = driver_link_close,
                                  .mail_wake = driver_mail_wake,
                                  .clock = work_costs_time(shard->node) ? cost_read_clock : NULL,
+                                 .boot_clock = driver_boot_clock,
                                  .trace = driver_trace,
                                  .trace_keys = true};
 }

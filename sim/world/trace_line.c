@@ -64,6 +64,7 @@ static const char *const kind_texts[] = {
     [TRACE_EXPIRY_SET] = "sets an expiry",
     [TRACE_VOTED] = "votes",
     [TRACE_AGREED] = "has a majority",
+    [TRACE_LEASED] = "reads under its leases",
     [TRACE_PREPARED] = "prepares",
     [TRACE_SLOPPY] = "finds no majority for",
     [TRACE_PREPARED_DELTA] = "prepares a delta",

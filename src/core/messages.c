@@ -3,6 +3,7 @@
 #include "consensus/election.h"
 #include "consensus/follower.h"
 #include "consensus/leader.h"
+#include "consensus/lease.h"
 #include "eviction/eviction.h"
 #include "expiry/expiry_announcer.h"
 #include "members/preferred_leader.h"
@@ -46,6 +47,7 @@
 #include "replica/replica_answers.h"
 #include "shared/shard_state.h"
 #include "tracking/tracking.h"
+#include "wire/log/lease_message.h"
 #include "wire/operations/abandoned_message.h"
 #include "wire/repair/catch_up_message.h"
 #include "wire/links/space_message.h"
@@ -166,6 +168,8 @@ static const struct message_route routes[UINT8_MAX + 1] = {
     [MESSAGE_VOTE] = {.of_one = election_on_vote},
     [MESSAGE_APPEND] = {.of_one = follower_on_append},
     [MESSAGE_ACK] = {.of_one = leaders_on_ack},
+    [MESSAGE_LEASE_REQUEST] = {.of_one = leases_on_request},
+    [MESSAGE_LEASE_GRANT] = {.of_one = leases_on_grant},
     [MESSAGE_PUT] = {.of_one = replica_on_put},
     [MESSAGE_GROUP] = {.of_one = replica_on_group},
     [MESSAGE_PUT_ANSWER] = {.of_one = take_put_answer},

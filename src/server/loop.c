@@ -113,6 +113,10 @@ static struct instant driver_clock(void *self) {
     return (struct instant){uv_hrtime()};
 }
 
+static struct instant driver_boot_clock(void *) {
+    return (struct instant){clock_ns(CLOCK_BOOTTIME)};
+}
+
 static const char *driver_rewrite(void *self, struct view settings) {
     const struct loop *loop = self;
     return config_rewrite(loop->node->config->path, settings);
@@ -815,6 +819,7 @@ void loop_init(struct loop *loop, struct node *node, uint32_t index, struct leaf
         .link_close = driver_link_close,
         .mail_wake = driver_mail_wake,
         .clock = driver_clock,
+        .boot_clock = driver_boot_clock,
         .make_room = driver_make_room,
         .trace = driver_trace,
     };

@@ -3,6 +3,7 @@
 #include "base/numbers.h"
 #include "consensus/expiry_time.h"
 #include "consensus/leader.h"
+#include "consensus/lease.h"
 #include "consensus/log_store.h"
 #include "consensus/pre_vote.h"
 #include "consensus/vote_copies.h"
@@ -95,6 +96,7 @@ static void elect(struct shard *shard, struct leader *leader) {
         (struct term){leader->greatest_counter, ring_member(shard->ring, shard->self)->id, shard->options.run};
     acceptor->promise = leader->term;
     acceptor->served_at = shard_now(shard);
+    leases_note_holders(shard, &leader->round, leases_note_vote(shard, leader->partition));
     const uint64_t id =
         (leader->round.id << TOKEN_PARTITION_BITS | leader->partition.value) % (UINT64_C(1) << COMPLETION_ID_BITS);
     const enum storage_status status = log_store_write_vote(shard, acceptor, write_token(shard, on_own_promise, id));
@@ -137,7 +139,7 @@ static void advance(struct shard *shard, struct leader *leader) {
         if (shard_now(shard).ns >= round->resignation_due.ns) {
             term_end(shard, leader);
         }
-    } else if (waits) {
+    } else if (waits || leases_delay_opening(shard, round)) {
         return;
     } else if (voters_have_majority(&leader->voters, round->granted, leader->out_of_sync)) {
         (is_pre_vote ? elect : open_term)(shard, leader);
@@ -207,6 +209,7 @@ static void take_vote(struct shard *shard, struct leader *leader, uint32_t place
     round->asked &= ~voter_bit(place);
     round->granted |= vote->kind == VOTE_GRANTED ? voter_bit(place) : 0;
     round->awaits_all |= vote->may_lack_unsynced;
+    leases_note_holders(shard, round, vote->lease_holders);
     leader->out_of_sync |= vote->is_in_sync ? 0 : voter_bit(place);
     if (vote->kind == VOTE_DECLINED) {
         round->declined |= voter_bit(place);
@@ -287,6 +290,7 @@ static struct vote vote_on(struct shard *shard, struct member_index candidate, c
         answer_pre_vote(shard, candidate, &vote);
     } else if (vote.kind == VOTE_GRANTED) {
         vote.log = acceptor_image(shard, acceptor);
+        vote.lease_holders = leases_note_vote(shard, ballot->partition);
     }
     return vote;
 }

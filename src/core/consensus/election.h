@@ -5,6 +5,8 @@
  * A voter that has crashed may have lost unsynced changes (leader.h), which only one other replica may still have. The
  * candidate then waits for every reachable replica, for up to a deadline.
  *
+ * It also waits for the replicas that may still read under a lease (lease.h).
+ *
  * Invariants:
  * - A candidate's own replica has promised its term before any other is asked.
  * - A promise is sent only when it is durable. */

@@ -5,6 +5,7 @@
 #include "consensus/expiry_time.h"
 #include "consensus/follower.h"
 #include "consensus/leader.h"
+#include "consensus/lease.h"
 #include "consensus/log_store.h"
 #include "consensus/merging.h"
 #include "consensus/open_logs.h"
@@ -43,6 +44,7 @@ void logs_init(struct shard *shard, const struct leader_host *host) {
     list_init(&shard->leaders->retiring);
     log_store_init(shard);
     streams_init(shard);
+    leases_init(shard);
 }
 
 void logs_release(struct shard *shard) {

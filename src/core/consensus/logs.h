@@ -10,7 +10,8 @@
  *     lookahead.h      prefetching for such a message
  *     log_store.h      one record for many partitions
  *     merging.h        from the log into the store
- *     election.h       how a term begins */
+ *     election.h       how a term begins
+ *     lease.h          reads without a confirmation */
 #ifndef GRAMME_CORE_CONSENSUS_LOGS_H
 #define GRAMME_CORE_CONSENSUS_LOGS_H
 

@@ -45,6 +45,8 @@ struct ballot_round {
     uint32_t declined;
     bool awaits_all;                /* a voter may have lost unsynced changes */
     struct instant resignation_due; /* it has asked the leader to resign, and waits until then; or 0 */
+    uint32_t lease_holders;         /* as the votes name them (lease.h) */
+    struct instant leases_end;
     struct node_id declined_for[HOLDERS_MOST];
     struct digest root; /* this replica's when it began */
     struct alarm alarm;
@@ -93,14 +95,16 @@ struct leader {
     uint64_t sent_index;
     unsigned news;
     uint64_t commit;
-    uint64_t announced;     /* the commit index of its last sections to all */
-    uint64_t synced_index;  /* of the latest change that counts only when it is durable */
-    struct instant sent_at; /* its last sections to all */
-    uint64_t time_index;    /* of the latest change of the log's time */
-    uint64_t hurried_index; /* entries up to this one are retired as fast as possible */
-    uint64_t probe;         /* of its last sections */
-    uint64_t wanted_probe;  /* the latest that a majority must answer */
-    uint64_t confirmed;     /* the latest that a majority has answered */
+    uint64_t announced;        /* the commit index of its last sections to all */
+    uint64_t synced_index;     /* of the latest change that counts only when it is durable */
+    struct instant sent_at;    /* its last sections to all */
+    uint64_t time_index;       /* of the latest change of the log's time */
+    uint64_t hurried_index;    /* entries up to this one are retired as fast as possible */
+    uint64_t probe;            /* of its last sections */
+    uint64_t wanted_probe;     /* the latest that a majority must answer */
+    uint64_t confirmed;        /* the latest that a majority has answered */
+    uint64_t lease_probe;      /* a voter's lease counts once it has answered this probe (lease.h) */
+    uint64_t lease_generation; /* of the leases, when `lease_probe` was chosen */
     struct list awaiting_commit;
     struct list awaiting_confirmation;
     struct instant moved_at; /* the last progress, or when it began to wait for some */
@@ -132,6 +136,7 @@ struct leader_host {
 
 struct leaders {
     const struct leader_host *host;
+    struct leases *leases;
     struct leader **of; /* by partition; NULL until this shard's first election */
     struct list ready;
     struct list busy;     /* they wait for a commit or a confirmation, or have done so until lately */

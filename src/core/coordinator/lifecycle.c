@@ -1,6 +1,7 @@
 #include "coordinator/lifecycle.h"
 
 #include "consensus/availability.h"
+#include "consensus/lease.h"
 #include "coordinator/locks/write_turns.h"
 #include "base/mutant.h"
 #include "consensus/logs.h"
@@ -424,6 +425,11 @@ static bool sender_confirms(const struct shard *shard, const struct request *req
                                       request->origin.source.lane->peer->member);
 }
 
+static bool leases_confirm(struct shard *shard, const struct request *request) {
+    return lease_may_serve(&request->operation, request->keyspace) && request->ring == shard->ring &&
+           leases_cover(shard, request->partition);
+}
+
 static void on_confirmed(struct shard *shard, struct waiter *waiter, bool has_succeeded) {
     struct request *request = CONTAINER_OF(waiter, struct request, waiter);
     struct reader reader = reader_of(blob_view(&request->agreement.result));
@@ -557,6 +563,10 @@ void request_finish(struct shard *shard, struct request *request, const struct r
             replacement = *result;
             replacement.judged_at_ms = request_wall(shard, request).ms;
             replacement.unconfirmed_term = leader_find(shard, request->partition)->term.counter;
+            result = &replacement;
+        } else if (leases_confirm(shard, request)) {
+            replacement = *result;
+            replacement.judged_at_ms = request_wall(shard, request).ms;
             result = &replacement;
         } else if (!has_room_to_confirm(shard, request, result)) {
             replacement = large_reads_postponement(shard, result->object.size);

@@ -1,6 +1,7 @@
 #include "routing/read_batch.h"
 
 #include "consensus/acceptor.h"
+#include "consensus/lease.h"
 #include "consensus/open_logs.h"
 #include "coordinator/locks/key_lock.h"
 #include "coordinator/quorums/participants.h"
@@ -10,6 +11,7 @@
 #include "links/progress.h"
 #include "replica/cache/cache_usage.h"
 #include "replica/replica_answers.h"
+#include "replica/sync/missed_writes.h"
 #include "wire/operations/compare_message.h"
 
 enum { DEADLINE_DIVISOR = 4 };
@@ -29,6 +31,7 @@ struct batched_read {
     struct partition partition;
     uint32_t path;  /* its OPERATION_PATH_FLAGS */
     uint8_t needed; /* further confirmations; 0 once the read has left the batch */
+    bool may_use_lease;
     replica_set asked;
     replica_set hedged; /* those of `asked` that were asked later */
     replica_set confirmed;
@@ -111,18 +114,13 @@ static struct view describe_timing(struct shard *shard, const struct read_batch 
     return participants_describe(shard, &quorum, 0);
 }
 
-static void answer(struct shard *shard, struct read_batch *batch, struct batched_read *read) {
+static void answer(struct shard *shard, struct batched_read *read, uint64_t took_ns, struct view timing) {
     struct coordinator *coordinator = shard->coordinator;
-    uint64_t took_ns = shard_now(shard).ns - batch->begun.ns;
-    struct result result = {.outcome = OUTCOME_DONE, .object = blob_view(&read->object)};
+    struct result result = {.outcome = OUTCOME_DONE, .object = blob_view(&read->object), .detail = timing};
     result.unchanged_us = change_times_age_us(shard->change_times, blob_view(&read->key), shard_now(shard));
-    if (took_ns / NS_PER_US >= shard->slow_us) {
-        result.detail = describe_timing(shard, batch, read);
-    }
     if (shard->has_prefix_watchers) {
         shard->up.reading(shard, blob_view(&read->key), result.object);
     }
-    batch->open--;
     coordinator->reads++;
     coordinator->read_batches.answered++;
     read_earn_hedge_credit(coordinator);
@@ -288,10 +286,39 @@ static bool load_own_copy(struct shard *shard, struct batched_read *read) {
     }
     cache_usage_note(shard, blob_view(&read->key));
     read->object = blob_copy(&shard->blobs, object);
-    read->digest = replica_digest(shard, object);
-    read->losses = shard->replica->losses[read->partition.value];
-    read->promise = acceptor_of(shard, read->partition)->promise;
     return true;
+}
+
+static void prefetch_ahead(struct shard *shard, const struct batched_read *reads, size_t count, size_t index) {
+    for (size_t i = index == 0 ? 0 : index + REPLICA_PREFETCHED_KEYS; i < count && i <= index + REPLICA_PREFETCHED_KEYS;
+         i++) {
+        replica_prefetch(shard, reads[i].partition, blob_view(&reads[i].key));
+    }
+}
+
+/* A leader that needs neither a confirmation nor another copy has nobody to ask. */
+static bool may_answer_alone(struct shard *shard, const struct batched_read *read) {
+    return read->may_use_lease && leader_is_current(shard, read->partition) &&
+           !missed_writes_are_possible(shard, read->partition) && suits_batch(shard, read) &&
+           leases_cover(shard, read->partition);
+}
+
+/* Moves the other reads to the front, and returns their number. */
+static size_t answer_under_leases(struct shard *shard, struct batched_read *reads, size_t count) {
+    size_t left = 0;
+    for (size_t i = 0; i < count; i++) {
+        if (count > 1) {
+            prefetch_ahead(shard, reads, count, i);
+        }
+        if (!may_answer_alone(shard, &reads[i])) {
+            reads[left++] = reads[i];
+        } else if (load_own_copy(shard, &reads[i])) {
+            answer(shard, &reads[i], 0, (struct view){0});
+        } else {
+            read_alone(shard, &reads[i], 0);
+        }
+    }
+    return left;
 }
 
 static struct read_batch *batch_new(struct shard *shard, const struct batched_read *reads, uint32_t count) {
@@ -321,12 +348,13 @@ static struct read_batch *batch_new(struct shard *shard, const struct batched_re
 static void start_batch(struct shard *shard, struct read_batch *batch) {
     struct questions questions;
     questions.count = 0;
-    for (uint32_t i = 0, ahead = 0; i < batch->count; i++) {
-        for (; ahead < batch->count && ahead <= i + REPLICA_PREFETCHED_KEYS; ahead++) {
-            replica_prefetch(shard, batch->reads[ahead].partition, blob_view(&batch->reads[ahead].key));
-        }
+    for (uint32_t i = 0; i < batch->count; i++) {
         struct batched_read *read = &batch->reads[i];
+        prefetch_ahead(shard, batch->reads, batch->count, i);
         if (suits_batch(shard, read) && choose_quorum(shard, batch, read) && load_own_copy(shard, read)) {
+            read->digest = replica_digest(shard, blob_view(&read->object));
+            read->losses = shard->replica->losses[read->partition.value];
+            read->promise = acceptor_of(shard, read->partition)->promise;
             add_questions(shard, batch, i, read->asked, &questions);
         } else {
             hand_over(shard, batch, read);
@@ -365,7 +393,8 @@ bool read_batches_take(struct shard *shard, const struct operation *operation, c
         return false;
     }
     uint32_t replicas = ring_replica_count(shard->ring);
-    uint32_t quorum = keyspace_of_key(shard->options.keyspaces, operation->key)->read_quorum;
+    const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, operation->key);
+    uint32_t quorum = keyspace->read_quorum;
     quorum = operation_is_linearizable(operation) ? 0 : quorum < replicas ? quorum : replicas;
     quorum = quorum < majority_of(replicas) ? majority_of(replicas) : quorum;
     if (quorum != 2) {
@@ -379,6 +408,7 @@ bool read_batches_take(struct shard *shard, const struct operation *operation, c
         .partition = partition,
         .path = operation->flags,
         .needed = (uint8_t)(quorum - 1),
+        .may_use_lease = lease_may_serve(operation, keyspace),
     };
     buffer_commit(&batches->gathered, sizeof(*read));
     load_began(shard, operation->key.size);
@@ -390,6 +420,7 @@ void read_batches_start(struct shard *shard) {
     struct batched_read *reads = (void *)batches->gathered.data;
     size_t left = buffer_size(&batches->gathered) / sizeof(*reads);
     batches->is_gathering = false;
+    left = left > 0 && router_may_read(shard) ? answer_under_leases(shard, reads, left) : left;
     while (left >= READ_BATCH_KEYS_MIN && router_may_read(shard)) {
         uint32_t count = left < COMPARE_KEYS_MAX ? (uint32_t)left : COMPARE_KEYS_MAX;
         start_batch(shard, batch_new(shard, reads, count));
@@ -443,7 +474,10 @@ static void take_verdicts(struct shard *shard, struct read_batch *batch, struct 
         }
         read->confirmed |= replica;
         if (--read->needed == 0) {
-            answer(shard, batch, read);
+            const uint64_t took_ns = shard_now(shard).ns - batch->begun.ns;
+            batch->open--;
+            answer(shard, read, took_ns,
+                   took_ns / NS_PER_US >= shard->slow_us ? describe_timing(shard, batch, read) : (struct view){0});
         }
     }
 }

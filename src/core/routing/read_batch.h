@@ -9,6 +9,9 @@
  * leader, whose lock and log show the writes of its term, and the other must have promised no greater term. A write of
  * an earlier term is in the leader's store, or in the stores of a majority (consensus/open_logs.h).
  *
+ * A read that its leader can answer alone under a lease (consensus/lease.h) joins no batch. It is answered as soon as
+ * its copy is loaded, even if it is the only one, and so needs no request.
+ *
  * Invariants:
  * - A batch answers a read only if R replicas that are in sync, this one included, had the same copy after the read
  *   arrived. An ordinary read that asked those replicas would give the same answer.

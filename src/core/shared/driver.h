@@ -39,6 +39,8 @@ struct shard_driver {
     void (*mail_wake)(void *self, uint32_t to_shard);
     /* The time as it is, not as it was when the step began: for what may take long within one. NULL: it never does. */
     struct instant (*clock)(void *self);
+    /* A monotonic clock that also runs while the machine is suspended. NULL: the shard takes no part in leases. */
+    struct instant (*boot_clock)(void *self);
     /* The step is about to take this much more scratch memory, so caches should give way. May be NULL. */
     void (*make_room)(void *self, size_t bytes);
     /* What happened, for checkers and people (shared/trace.h). NULL: nobody listens. */

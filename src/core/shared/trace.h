@@ -65,6 +65,7 @@ enum trace_kind {
     /* Logs (consensus/leader.h). */
     TRACE_VOTED,          /* this replica has granted the peer's ELECT or taken its changes, perhaps not yet durably */
     TRACE_AGREED,         /* this leader's commit index has advanced */
+    TRACE_LEASED,         /* this leader may read under its leases: dot.actor: the partition; dot.n: its term */
     TRACE_PREPARED,       /* a leader has appended the entry of a transaction */
     TRACE_SLOPPY,         /* a request stops looking for a leader: key; dot.n: how many nodes had to find no majority */
     TRACE_PREPARED_DELTA, /* one delta of that entry, which may yet be aborted: key, object */

@@ -4,6 +4,7 @@
 
 enum { WANTS_ROOT = 1 << 7 };
 enum { KIND_MASK = 0x3, IS_IN_SYNC = 1 << 2, HAS_PROMISE = 1 << 3, HAS_ROOT = 1 << 4, MAY_LACK_UNSYNCED = 1 << 5 };
+enum { HAS_LEASE_HOLDERS = 1 << 6 };
 
 void ballot_encode(struct buffer *buffer, const struct leader_ballot *ballot) {
     const size_t begun = frame_begin(buffer, MESSAGE_BALLOT);
@@ -39,9 +40,13 @@ void vote_encode(struct buffer *buffer, const struct vote *vote) {
     const size_t begun = frame_begin(buffer, MESSAGE_VOTE);
     write_u8(buffer, (uint8_t)((uint8_t)vote->kind | (vote->is_in_sync ? IS_IN_SYNC : 0) |
                                (vote->has_promise ? HAS_PROMISE : 0) | (vote->has_root ? HAS_ROOT : 0) |
-                               (vote->may_lack_unsynced ? MAY_LACK_UNSYNCED : 0)));
+                               (vote->may_lack_unsynced ? MAY_LACK_UNSYNCED : 0) |
+                               (vote->lease_holders != 0 ? HAS_LEASE_HOLDERS : 0)));
     write_u16(buffer, vote->partition.value);
     write_varint(buffer, vote->id);
+    if (vote->lease_holders != 0) {
+        write_u8(buffer, vote->lease_holders);
+    }
     if (vote->has_promise) {
         term_write(buffer, &vote->promise);
     }
@@ -61,6 +66,7 @@ bool vote_decode(struct view body, struct vote *ret_vote) {
                         .has_root = (first & HAS_ROOT) != 0};
     vote.partition.value = read_u16(&reader);
     vote.id = read_varint(&reader);
+    vote.lease_holders = (first & HAS_LEASE_HOLDERS) != 0 ? read_u8(&reader) : 0;
     if (vote.has_promise) {
         vote.promise = term_read(&reader);
     }
@@ -69,7 +75,7 @@ bool vote_decode(struct view body, struct vote *ret_vote) {
     }
     struct log_image image;
     vote.log = read_bytes(&reader, reader_left(&reader));
-    if (reader.failed || first >= 2 * MAY_LACK_UNSYNCED || (vote.log.size > 0 && !log_image_decode(vote.log, &image))) {
+    if (reader.failed || first >= 2 * HAS_LEASE_HOLDERS || (vote.log.size > 0 && !log_image_decode(vote.log, &image))) {
         return false;
     }
     *ret_vote = vote;

@@ -37,6 +37,7 @@ struct vote {
     uint64_t id; /* of the ballot */
     bool is_in_sync;
     bool may_lack_unsynced; /* a crash may have lost changes that it had received */
+    uint8_t lease_holders;  /* a bit for each place in the preference list (consensus/lease.h) */
     bool has_promise;
     bool has_root;
     struct term promise;

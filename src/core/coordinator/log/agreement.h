@@ -6,7 +6,8 @@
  *                                  +-------------------+--> CONFIRMING --the term is confirmed--> answered
  *                                     nothing to write
  *
- * A read, a condition that fails and an error all show the key, so each of them needs that confirmation. A request that
+ * A read, a condition that fails and an error all show the key, so each of them needs that confirmation. Leases can
+ * stand in for it after a plain read (consensus/lease.h). A request that
  * has written nothing when its term ends is routed again (request_redirect()).
  *
  * Invariants:
