@@ -553,6 +553,16 @@ static bool load_head(struct shard *shard, const struct request *request, struct
            !lifetimes_must_check(shard, request, ret_head->record.object_bytes);
 }
 
+/* Finding gaps decodes a collection's whole header, and they make no difference if a leader needs no other copy. */
+static enum own_copy classify_own_copy(struct shard *shard, const struct request *request, struct view object) {
+    if (object.size == 0) {
+        return OWN_COPY_ABSENT;
+    }
+    const bool is_enough =
+        request_needs_leader(request) && request->quorum.read_quorum == 1 && request_replica_is_in_sync(shard, request);
+    return !is_enough && collections_have_gaps(shard, object) ? OWN_COPY_PARTIAL : OWN_COPY_PRESENT;
+}
+
 static void read_own_copy(struct shard *shard, struct request *request) {
     struct participant *self = quorum_self(&request->quorum);
     struct view object;
@@ -574,9 +584,7 @@ static void read_own_copy(struct shard *shard, struct request *request) {
         return;
     }
     request->losses = shard->replica->losses[request->partition.value];
-    request->read.own = object.size == 0                       ? OWN_COPY_ABSENT
-                        : collections_have_gaps(shard, object) ? OWN_COPY_PARTIAL
-                                                               : OWN_COPY_PRESENT;
+    request->read.own = classify_own_copy(shard, request, object);
     request->read.own_digest = replica_digest(shard, object);
     bool keeps_object = is_plain_get(request) && object.size <= OWN_OBJECT_BYTES_MAX;
     request_keep(shard, &request->read.own_object, keeps_object ? object : (struct view){0});
