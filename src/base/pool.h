@@ -1,4 +1,5 @@
-/* Objects of one size from slabs with a free list: no malloc once warm. */
+/* Objects of one size, from slabs with free lists. A steady load needs no malloc. After a peak, the pool frees the
+ * slabs that have become empty, or the peaks of all pools and shards would add up beyond `memory-limit`. */
 #ifndef GRAMME_BASE_POOL_H
 #define GRAMME_BASE_POOL_H
 
@@ -6,16 +7,18 @@
 #include <stdint.h>
 
 struct pool_slab;
-struct pool_free;
 
 struct pool {
     size_t object_bytes;
+    size_t slab_bytes; /* a power of two */
     uint32_t objects_per_slab;
     uint32_t in_use;
-    struct pool_slab *slabs;
-    struct pool_free *free;
+    uint32_t slab_count;
+    struct pool_slab *open; /* the slabs that have a free object */
+    struct pool_slab *full;
 };
 
+/* `objects_per_slab` is only a hint. */
 void pool_init(struct pool *pool, size_t object_bytes, uint32_t objects_per_slab);
 void pool_release(struct pool *pool);
 void *pool_take(struct pool *pool); /* zeroed, 16-byte aligned, never NULL */

@@ -42,9 +42,29 @@ static void test_take_and_give(void **state) {
     assert_int_equal(pool.in_use, 0);
 }
 
+static void test_a_peak_is_given_back(void **state) {
+    (void)state;
+    enum { COUNT = 10000, OBJECT_BYTES = 2000 };
+    static uint8_t *taken[COUNT];
+    struct pool pool;
+    pool_init(&pool, OBJECT_BYTES, 64);
+    for (size_t i = 0; i < COUNT; i++) {
+        taken[i] = pool_take(&pool);
+    }
+    memset(taken[0], 0xff, OBJECT_BYTES);
+    for (size_t i = 1; i < COUNT; i++) {
+        pool_give(&pool, taken[i * 7919 % COUNT]);
+    }
+    assert_in_range(pool.slab_count * pool.slab_bytes, OBJECT_BYTES, 1024 * 1024);
+    assert_int_equal(taken[0][OBJECT_BYTES - 1], 0xff);
+    pool_release(&pool);
+    assert_int_equal(pool.slab_count, 0);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_take_and_give),
+        cmocka_unit_test(test_a_peak_is_given_back),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
