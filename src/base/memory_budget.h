@@ -74,6 +74,14 @@ static inline bool memory_budget_has_many_senders(const struct memory_budget *bu
     return budget != NULL && memory_budget_used(budget, MEMORY_FOR_SHORT_INPUT) > budget->tight_bytes / 2;
 }
 
+/* Whether a read must not be postponed again, because its result does not fit the share for results in transit. That
+ * share can be smaller at the key's leader, which then postpones the read every time. */
+static inline bool memory_budget_exceeds_transit(const struct memory_budget *budget, size_t result_bytes,
+                                                 uint32_t postponements) {
+    enum { POSTPONEMENTS_MAX = 8 };
+    return result_bytes > budget->transit_bytes || postponements > POSTPONEMENTS_MAX;
+}
+
 /* The account now holds `bytes`. Returns what the whole node holds for that use. Without a budget, that is 0. */
 static inline size_t memory_budget_report(struct memory_budget *budget, enum memory_use use,
                                           struct memory_account *account, size_t bytes) {

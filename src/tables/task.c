@@ -303,14 +303,13 @@ static bool reserve_write(void *self, uint64_t token, size_t bytes) {
     return reserve_at_once(submission, false);
 }
 
-/* A read can be postponed again, unless its result is so large that it always would be, here or at its leader. */
 static bool lacks_reservation(void *self, uint64_t token) {
-    enum { POSTPONEMENTS_MAX = 8 };
     const struct scheduler *scheduler = self;
     const struct submission *submission = submission_of(token);
     return !submission->has_reservation ||
-           (submission->needs.write_bytes == 0 && submission->postponements <= POSTPONEMENTS_MAX &&
-            submission->needs.result_bytes <= scheduler->budget->transit_bytes);
+           (submission->needs.write_bytes == 0 &&
+            !memory_budget_exceeds_transit(scheduler->budget, submission->needs.result_bytes,
+                                           submission->postponements));
 }
 
 static bool postpone(void *self, uint64_t token, const struct operation *operation, size_t bytes) {

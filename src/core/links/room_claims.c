@@ -4,6 +4,7 @@
 #include "base/numbers.h"
 #include "links/lane.h"
 #include "links/room_queue.h"
+#include "shared/member_set.h"
 #include "shared/shard_state.h"
 #include "wire/links/room_message.h"
 
@@ -16,7 +17,6 @@ enum {
     LEASE_MS = 5000,
     /* A node that is busy with a large value is often silent for longer than other requests allow. */
     SILENCE_MS_MAX = 2500,
-    MEMBER_WORDS = LIMIT_MEMBERS / 64,
     SHARD_ID_SHIFT = 48,
 };
 
@@ -30,9 +30,9 @@ struct claim {
     struct instant asked_at;
     struct source source; /* of a peer's claim */
 
-    uint64_t members[MEMBER_WORDS]; /* a bit for each */
-    uint32_t awaited;               /* the members before this one have granted it */
-    struct partition path;          /* chooses the connections */
+    struct member_set members;
+    struct member_index awaited; /* the members before this one have granted it */
+    struct partition path;       /* chooses the connections */
     void (*on_granted)(struct shard *shard, void *owner, uint64_t claim); /* NULL: its front end polls */
     void *owner;
 };
@@ -102,13 +102,9 @@ void room_claims_release(struct shard *shard) {
 
 /* ---- asking ---- */
 
-static bool has_member(const struct claim *claim, uint32_t member) {
-    return (claim->members[member / 64] >> member % 64 & 1) != 0;
-}
-
 static void add_members(struct claim *claim, const struct member_index *members, uint32_t count) {
     for (uint32_t i = 0; i < count; i++) {
-        claim->members[members[i].value / 64] |= UINT64_C(1) << members[i].value % 64;
+        member_set_add(&claim->members, members[i]);
     }
 }
 
@@ -135,8 +131,7 @@ static bool is_worth_awaiting(struct shard *shard, const struct claim *claim, st
 }
 
 /* The release of records follows them on the bulk connection, so that their room lasts until they have arrived. */
-static bool send_to(struct shard *shard, const struct claim *claim, uint32_t member, enum room_verb verb) {
-    const struct member_index to = {(uint16_t)member};
+static bool send_to(struct shard *shard, const struct claim *claim, struct member_index to, enum room_verb verb) {
     if (shard->room_claims->is_stopped || member_index_equal(to, shard->self)) {
         return false;
     }
@@ -150,10 +145,9 @@ static bool send_to(struct shard *shard, const struct claim *claim, uint32_t mem
 }
 
 static void send_to_all_asked(struct shard *shard, const struct claim *claim, enum room_verb verb) {
-    for (uint32_t member = 0; member <= claim->awaited && member < ring_member_count(shard->ring); member++) {
-        if (has_member(claim, member)) {
-            (void)send_to(shard, claim, member, verb);
-        }
+    for (struct member_index member = {0};
+         member_set_next(&claim->members, &member) && member.value <= claim->awaited.value; member.value++) {
+        (void)send_to(shard, claim, member, verb);
     }
 }
 
@@ -162,14 +156,13 @@ static bool ask_member(struct shard *shard, struct claim *claim, struct member_i
     if (member_index_equal(member, shard->self)) {
         return !room_queue_enter(shard, &claim->ticket);
     }
-    return send_to(shard, claim, member.value, ROOM_ASK) && is_worth_awaiting(shard, claim, member);
+    return send_to(shard, claim, member, ROOM_ASK) && is_worth_awaiting(shard, claim, member);
 }
 
 /* Asks the members from `awaited` on. The claim may have been released when this returns. */
 static void ask_on(struct shard *shard, struct claim *claim) {
-    for (; claim->awaited < ring_member_count(shard->ring); claim->awaited++) {
-        if (has_member(claim, claim->awaited) &&
-            ask_member(shard, claim, (struct member_index){(uint16_t)claim->awaited})) {
+    for (; member_set_next(&claim->members, &claim->awaited); claim->awaited.value++) {
+        if (ask_member(shard, claim, claim->awaited)) {
             return;
         }
     }
@@ -183,7 +176,7 @@ static void ask_on(struct shard *shard, struct claim *claim) {
 
 static void pass_awaited_member(struct shard *shard, struct claim *claim) {
     ENSURE(claim->state == CLAIM_ASKS);
-    claim->awaited++;
+    claim->awaited.value++;
     room_queue_poll_now(shard);
     ask_on(shard, claim);
 }
@@ -196,7 +189,7 @@ static struct claim *own_claim_new(struct shard *shard, enum claim_state state, 
             shard->options.run + ((uint64_t)shard->options.shard_index << SHARD_ID_SHIFT) + ++shard->room_claims->count;
     }
     struct claim *claim = claim_new(shard, id, state, bytes);
-    add_members(claim, &shard->self, 1);
+    member_set_add(&claim->members, shard->self);
     return claim;
 }
 
@@ -315,7 +308,7 @@ void room_claims_receive(struct shard *shard, const struct source *source, struc
     struct claim *claim = find(shard, message.id);
     if (claim != NULL && claim->state != CLAIM_OF_PEER) {
         if (message.verb == ROOM_GRANT && claim->state == CLAIM_ASKS &&
-            claim->awaited == source->lane->peer->member.value) {
+            member_index_equal(claim->awaited, source->lane->peer->member)) {
             pass_awaited_member(shard, claim);
         }
     } else if (message.verb == ROOM_ASK) {
@@ -335,8 +328,7 @@ static void tick_own(struct shard *shard, struct claim *claim) {
         claim->asked_at = shard_now(shard);
         send_to_all_asked(shard, claim, ROOM_ASK);
     }
-    if (claim->state == CLAIM_ASKS &&
-        !is_worth_awaiting(shard, claim, (struct member_index){(uint16_t)claim->awaited})) {
+    if (claim->state == CLAIM_ASKS && !is_worth_awaiting(shard, claim, claim->awaited)) {
         pass_awaited_member(shard, claim);
     }
 }

@@ -139,11 +139,8 @@ static enum postponed_kind kind_of(const struct operation *operation) {
     return operation_is_read(operation) ? POSTPONED_READ : only_deletes ? POSTPONED_DELETE : POSTPONED_WRITE;
 }
 
-/* A result may be too large for the share of results in transit (coordinator/reads/large_reads.h). That share can be
- * smaller at the key's leader, which then postpones the read every time. */
 static bool read_needs_claim(const struct front *front, const struct flight *flight, size_t bytes) {
-    enum { POSTPONEMENTS_MAX = 8 };
-    return bytes > front->options.memory->transit_bytes || flight->postponements > POSTPONEMENTS_MAX;
+    return memory_budget_exceeds_transit(front->options.memory, bytes, flight->postponements);
 }
 
 bool postponed_add(struct front *front, uint64_t token, const struct operation *operation, size_t bytes,
