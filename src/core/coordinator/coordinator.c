@@ -45,6 +45,7 @@ void coordinator_init(struct shard *shard) {
     pool_init(&coordinator->retired_actor_pool, sizeof(struct retired_actor), 32);
     list_init(&coordinator->active);
     list_init(&coordinator->locked);
+    list_init(&coordinator->by_age);
     list_init(&coordinator->deferred);
     list_init(&coordinator->throttled);
     list_init(&shard->awaiting_versions);
@@ -63,10 +64,8 @@ void coordinator_init(struct shard *shard) {
 
 void coordinator_release(struct shard *shard) {
     struct coordinator *coordinator = shard->coordinator;
-    struct list_node *node;
-    while ((node = list_take_first(&coordinator->active)) != NULL ||
-           (node = list_take_first(&coordinator->locked)) != NULL) {
-        ring_free(CONTAINER_OF(node, struct request, active)->ring);
+    LIST_FOR_EACH (const struct request, request, by_age, &coordinator->by_age) {
+        ring_free(request->ring);
     }
     map_release(&coordinator->requests);
     map_release(&coordinator->key_locks);
@@ -318,35 +317,20 @@ static void on_next_step(struct shard *shard, struct alarm *alarm) {
 
 /* ---- questions ---- */
 
-/* New requests take the present ring and epoch, so the search is needed only from a change of either until the last
- * older request has ended. A prepared transaction may keep its locks for long, and they send nothing. */
-static struct oldest_requests find_oldest(struct shard *shard) {
-    struct coordinator *coordinator = shard->coordinator;
-    const struct list *lists[] = {&coordinator->active, &coordinator->locked};
-    const struct oldest_requests present = {ring_version(shard->ring), shard->label->now};
-    struct oldest_requests oldest = present;
-    if (coordinator->oldest.ring_version == present.ring_version && coordinator->oldest.epoch == present.epoch) {
-        return present;
-    }
-    coordinator->oldest = present;
-    for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
-        LIST_FOR_EACH (const struct request, request, active, lists[i]) {
-            const uint64_t version = ring_version(request->ring);
-            coordinator->oldest.ring_version = min_u64(coordinator->oldest.ring_version, version);
-            oldest.ring_version =
-                min_u64(oldest.ring_version, request->state == REQUEST_AGREEING ? UINT64_MAX : version);
-            coordinator->oldest.epoch = oldest.epoch = min_u64(oldest.epoch, request->epoch);
+/* A request keeps the ring and the epoch with which it began, and both only advance. A request whose entry is in the
+ * log no longer uses its ring, and a prepared transaction may keep it waiting for long. */
+uint64_t coordinator_oldest_version(struct shard *shard) {
+    LIST_FOR_EACH (const struct request, request, by_age, &shard->coordinator->by_age) {
+        if (request->state != REQUEST_AGREEING || request->ring == shard->ring) {
+            return ring_version(request->ring);
         }
     }
-    return oldest;
-}
-
-uint64_t coordinator_oldest_version(struct shard *shard) {
-    return find_oldest(shard).ring_version;
+    return ring_version(shard->ring);
 }
 
 uint64_t coordinator_oldest_label(struct shard *shard) {
-    return shard->coordinator->requests.size > 0 ? find_oldest(shard).epoch : UINT64_MAX;
+    const struct request *oldest = ITEM_OF(list_first(&shard->coordinator->by_age), struct request, by_age);
+    return oldest != NULL ? oldest->epoch : UINT64_MAX;
 }
 
 /* The time that a large value takes by itself does not count as slowness. */

@@ -45,11 +45,6 @@ struct request_handlers {
     bool (*awaits_expiries)(struct shard *shard, struct request *request, const struct object *object);
 };
 
-struct oldest_requests {
-    uint64_t ring_version;
-    uint64_t epoch;
-};
-
 struct coordinator {
     struct request_handlers handlers;
     struct map requests; /* by id */
@@ -58,8 +53,8 @@ struct coordinator {
     /* Every request is in one of these two. Several searches go through the active ones, so locks are kept apart. */
     struct list active;
     struct list locked;
-    struct list *by_partition;     /* every request is in one of these too */
-    struct oldest_requests oldest; /* as last found */
+    struct list *by_partition; /* every request is in one of these too */
+    struct list by_age;        /* all requests, oldest first */
 
     /* Requests that are waiting, in order of arrival. */
     struct list deferred;  /* for a later step */

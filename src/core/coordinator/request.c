@@ -125,6 +125,7 @@ struct request *request_new(struct shard *shard, const struct operation *operati
     load_began(shard, request->bytes.size);
     map_insert(&coordinator->requests, &request->node, request->id);
     list_push_back(&coordinator->active, &request->active);
+    list_push_back(&coordinator->by_age, &request->by_age);
     list_push_back(requests_of_partition(shard, partition), &request->in_partition);
     request_set_deadline(shard, request, operation->deadline_ms, operation->stamp_ms);
     return request;
@@ -143,6 +144,7 @@ void request_free(struct shard *shard, struct request *request) {
     }
     map_remove(&coordinator->requests, &request->node);
     list_remove(&request->active);
+    list_remove(&request->by_age);
     list_remove(&request->in_partition);
     list_remove_if_linked(&request->waiter.link);
     if (request->agreement.result.size > 0) {

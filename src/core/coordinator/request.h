@@ -174,6 +174,7 @@ struct request_agreement {
 struct request {
     struct map_node node;    /* in coordinator.requests */
     struct list_node active; /* in coordinator.active or coordinator.locked */
+    struct list_node by_age;
     struct list_node in_partition;
     struct waiter waiter; /* for an event, in a queue, or among the followers of a batch */
     struct alarm deadline;

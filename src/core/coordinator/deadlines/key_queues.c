@@ -33,25 +33,17 @@ static enum reason reason_for_wait(const struct shard *shard, const struct reque
     return is_long_lock(holder) ? REASON_LONG_LOCK : REASON_NONE;
 }
 
-static bool is_first_transaction(const struct shard *shard, const struct request *request) {
-    const struct key_lock *lock = key_lock_find(shard, request->operation.key);
-    const struct request *first = key_lock_next_queued(lock, NULL);
-    while (first != NULL && first->operation.kind != OPERATION_LOCK) {
-        first = key_lock_next_queued(lock, first);
-    }
-    return first == request;
+static bool is_last_moment(const struct shard *shard, const struct request *request) {
+    enum { LAST_MOMENT_MS = 3 * HEARTBEAT_MS / 2 };
+    return request_left_ms(shard, request, request->operation.deadline_ms) <= LAST_MOMENT_MS;
 }
 
-/* A transaction needs time for its other locks and its commit, and a script may become one. But the first transaction
- * in a queue stays, or single writes could keep all from the lock. A module of this shard has a time limit of its own.
- */
+/* A transaction needs time for its other locks and its commit, and a script may become one. A module of this shard has
+ * a time limit of its own. */
 static bool is_due_back(const struct shard *shard, const struct request *request, uint32_t left_ms) {
-    enum { LAST_MOMENT_MS = 3 * HEARTBEAT_MS / 2 };
-    if (request->operation.kind == OPERATION_LOCK) {
-        return left_ms <= LAST_MOMENT_MS || !is_first_transaction(shard, request);
-    }
-    return (request->origin.kind == ORIGIN_CLIENT || request->origin.kind == ORIGIN_MESSAGE) &&
-           (request->operation.kind == OPERATION_PROGRAM || left_ms <= shard->options.deadline_ms / 6);
+    return request->operation.kind == OPERATION_LOCK ||
+           ((request->origin.kind == ORIGIN_CLIENT || request->origin.kind == ORIGIN_MESSAGE) &&
+            (request->operation.kind == OPERATION_PROGRAM || left_ms <= shard->options.deadline_ms / 6));
 }
 
 static bool has_waited_long(const struct shard *shard, const struct request *request) {
@@ -59,14 +51,14 @@ static bool has_waited_long(const struct shard *shard, const struct request *req
            shard_has_elapsed(shard, request->begun, request->operation.deadline_ms / 4);
 }
 
-bool key_queues_end_wait(struct shard *shard, struct request *request) {
+static bool end_wait(struct shard *shard, struct request *request, bool keeps_place) {
     const enum reason reason = has_waited_long(shard, request) ? reason_for_wait(shard, request) : REASON_NONE;
     const uint32_t left_ms = request_left_ms(shard, request, request->operation.deadline_ms);
     if (reason == REASON_LONG_LOCK && left_ms < shard->options.deadline_ms / 5 + HEARTBEAT_MS) {
         request_refuse_because(shard, request, reason, VIEW(LONG_LOCK_ERROR));
         return true;
     }
-    if (reason == REASON_NONE || reason == REASON_LONG_LOCK || !is_due_back(shard, request, left_ms)) {
+    if (reason == REASON_NONE || reason == REASON_LONG_LOCK || keeps_place || !is_due_back(shard, request, left_ms)) {
         return false;
     }
     const struct result returned = {.outcome = OUTCOME_BUSY, .reason = reason, .detail = VIEW(LOCK_TIMEOUT_ERROR)};
@@ -75,23 +67,35 @@ bool key_queues_end_wait(struct shard *shard, struct request *request) {
     return true;
 }
 
-/* A request that ends may end others, so this collects their ids first. */
+bool key_queues_end_wait(struct shard *shard, struct request *request) {
+    return end_wait(shard, request, false);
+}
+
+/* A request that ends may end others, so this collects their ids first. The first transaction in a queue keeps its
+ * place while it has time, or single writes could keep all transactions from the lock. */
 void key_queues_tick(struct shard *shard) {
-    uint64_t *ids = NULL;
+    struct {
+        uint64_t id;
+        bool keeps_place;
+    } *waits = NULL;
     size_t count = 0;
     LIST_FOR_EACH (const struct key_lock, lock, contended, &shard->coordinator->contended) {
+        const struct request *first = NULL;
         LIST_FOR_EACH (const struct request, request, waiter.link, &lock->queue) {
+            if (first == NULL && request->operation.kind == OPERATION_LOCK && !is_last_moment(shard, request)) {
+                first = request;
+            }
             if (has_waited_long(shard, request)) {
-                ids = arena_grow(&shard->scratch, ids, count, sizeof(*ids));
-                ids[count++] = request->id;
+                waits = arena_grow(&shard->scratch, waits, count, sizeof(*waits));
+                waits[count++] = (typeof(*waits)){request->id, request == first};
             }
         }
     }
     for (size_t i = 0; i < count; i++) {
-        struct request *request = request_find(shard, ids[i]);
+        struct request *request = request_find(shard, waits[i].id);
         /* It may have joined a batch meanwhile, whose followers have no timers. */
         if (request != NULL && timer_is_scheduled(&request->deadline.timer)) {
-            (void)key_queues_end_wait(shard, request);
+            (void)end_wait(shard, request, waits[i].keeps_place);
         }
     }
 }
