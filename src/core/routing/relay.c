@@ -519,8 +519,7 @@ static void relay_take_result(struct shard *shard, struct relay *relay, uint64_t
 
 /* A forwarded transaction can get more time to wait for its locks only here (transactions/lock_leases.h). */
 static bool takes_back_transaction(struct shard *shard, struct relay *relay, const struct result *result) {
-    if (result->reason != REASON_LONG_QUEUE || result->outcome != OUTCOME_NOREPLICAS ||
-        relay->operation.kind != OPERATION_PROGRAM || relay->is_uncertain ||
+    if (retry_of(result) != RETRY_AT_SENDER || relay->operation.kind != OPERATION_PROGRAM || relay->is_uncertain ||
         origin_client_has_left(&relay->origin, true)) {
         return false;
     }

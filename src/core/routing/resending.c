@@ -45,7 +45,7 @@ void resending_begin(struct shard *shard, struct relay *relay) {
 /* A copy that works and is then refused moves the end, which must not keep the request alive for ever. */
 static bool has_time_for_copy(struct shard *shard, struct relay *relay) {
     if (relay->met_refusal) {
-        const uint64_t limit_ms = DEADLINES_MAX * (uint64_t)shard->options.deadline_ms + relay->distance_ms;
+        const uint64_t limit_ms = deadline_usual_end_ms(shard) + relay->distance_ms;
         return relay_left_ms(shard, relay) > 0 && !shard_has_elapsed(shard, relay->began, limit_ms);
     }
     return relay_left_ms(shard, relay) > 0 || renew_deadline(shard, relay);

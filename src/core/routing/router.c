@@ -282,9 +282,7 @@ void router_on_operation(struct shard *shard, const struct source *source, struc
         uint64_t age_ms =
             (is_mail ? mail_age_ns(shard, message.sent) : peer_age_ns(shard, source->lane->peer, message.sent)) /
             NS_PER_MS;
-        /* A shard of this process waits for its answer, and lets it have its whole time: that may lie behind megabytes.
-         */
-        uint64_t most_ms = operation->deadline_ms * (uint64_t)(message.hopped ? 1 : DEADLINES_MAX);
+        const uint64_t most_ms = message.hopped ? operation->deadline_ms : deadline_mail_age_ms(operation);
         if (age_ms >= most_ms || (operation->stamp_ms != 0 && age_ms >= operation->stamp_ms)) {
             /* It lay somewhere until its sender had given it up, and perhaps done it elsewhere. */
             origin_answer_outcome(shard, &origin, OUTCOME_NOREPLICAS, "");

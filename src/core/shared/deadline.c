@@ -10,6 +10,8 @@ static const enum retry retries[REASON_COUNT] = {
     [REASON_NO_VOTE] = RETRY_REDIRECTED,        [REASON_STALE_ATTEMPT] = RETRY_REDIRECTED,
     [REASON_NO_RECEIPT] = RETRY_REDIRECTED,
 
+    [REASON_LONG_QUEUE] = RETRY_AT_SENDER,
+
     [REASON_QUEUE_MOVES] = RETRY_IN_QUEUE,      [REASON_LONG_WRITE] = RETRY_BEHIND_WORK,
 
     [REASON_DISK_FULL] = RETRY_WITHOUT_NODE,    [REASON_MEMORY_FULL] = RETRY_WITHOUT_NODE,
@@ -105,6 +107,14 @@ uint32_t deadline_distance_ms(const struct shard *shard, uint64_t round_trips_ms
     return (uint32_t)min_u64(round_trips_ms, max_u64(reserve_ms(shard), DISTANCE_MS_MIN));
 }
 
+uint64_t deadline_usual_end_ms(const struct shard *shard) {
+    return DEADLINES_MAX * (uint64_t)shard->options.deadline_ms;
+}
+
+uint64_t deadline_mail_age_ms(const struct operation *operation) {
+    return DEADLINES_MAX * (uint64_t)operation->deadline_ms;
+}
+
 uint64_t deadline_mail_ms(const struct operation *operation) {
-    return 3 * DEADLINES_MAX * (uint64_t)operation->deadline_ms + 2 * progress_pace_ms(operation->value.size);
+    return 3 * deadline_mail_age_ms(operation) + 2 * progress_pace_ms(operation->value.size);
 }

@@ -9,7 +9,9 @@
  * to other regions take. A coordinator assigns no version after the deadline that it was sent, whatever happens later.
  * So a write cannot take effect after its client has had an answer.
  *
- * The **end** is DEADLINES_MAX deadlines after the first try began. The request is answered by then.
+ * The **end** is DEADLINES_MAX deadlines after the first try began. No try begins or is renewed after it, and a
+ * request that stands still is answered by then. A table's write, or a transaction on several keys, has a first try of
+ * four deadlines, and so ends three deadlines later.
  *
  * Only the origin moves these times, when it hears of progress:
  *
@@ -23,7 +25,15 @@
  * it returns the request with a reason (coordinator/deadlines/key_queues.h).
  *
  * A try that has done nothing is tried again if the table in deadline.c says so for its reason, and the end leaves
- * room. A write whose result is missing is sent again with its id (routing/resending.h). */
+ * room. A write whose result is missing is sent again with its id (routing/resending.h).
+ *
+ * A client can wait longer than that, because these waits have limits of their own and do not count towards the end:
+ *
+ * - Before the first try, for a turn in the run queue: five seconds, or one deadline if that is longer. A pipeline
+ *   waits without a limit (base/run_queue.h).
+ * - For memory, before the first try or after a result has proved too large: 30 deadlines for each such wait
+ *   (front/scheduling/reservations.h), or five for a table's task (tables/task.h). The request then begins anew.
+ * - For the answer of another shard of the same node: deadline_mail_ms(), which is 24 deadlines. */
 #ifndef GRAMME_CORE_SHARED_DEADLINE_H
 #define GRAMME_CORE_SHARED_DEADLINE_H
 
@@ -68,6 +78,14 @@ bool deadline_renew(const struct shard *shard, struct operation *operation, stru
                     uint32_t distance_ms);
 /* The part of those round trips between regions that a deadline allows for. */
 uint32_t deadline_distance_ms(const struct shard *shard, uint64_t round_trips_ms);
+/* What a write gets after a long task, for the other replicas to merge it in tasks of their own. */
+static inline uint64_t deadline_merge_ms(uint64_t task_ms) {
+    return DEADLINES_MAX * task_ms;
+}
+/* The end of an ordinary request whose times are never moved, after its first try began. */
+uint64_t deadline_usual_end_ms(const struct shard *shard);
+/* The age at which an operation from another shard of this process is refused. It may have queued behind megabytes. */
+uint64_t deadline_mail_age_ms(const struct operation *operation);
 /* Another shard of this process always answers. It may take a whole request's time to read the operation, another to
  * find room for it, and a third to run it. This is how long its sender waits after the deadline. */
 uint64_t deadline_mail_ms(const struct operation *operation);
@@ -78,6 +96,8 @@ enum retry {
     RETRY_NEVER,
     /* At once and within the same deadline, at the next replica or with a new id (routing/router.h). */
     RETRY_REDIRECTED,
+    /* At once and with a new deadline, at the node that has forwarded the transaction (transactions/lock_leases.h). */
+    RETRY_AT_SENDER,
     /* At once, and in its old place in the key's queue. */
     RETRY_IN_QUEUE,
     RETRY_BEHIND_WORK,

@@ -163,7 +163,7 @@ void core_unwatch(struct shard *shard, uint64_t id, uint64_t key_hash, uint64_t 
 
 /* A failover can begin and end between two ticks, and its reads can be answered after it has ended. */
 static uint32_t regions_asked_recently(const struct shard *shard) {
-    const uint64_t answer_ms = DEADLINES_MAX * (uint64_t)shard->options.deadline_ms;
+    const uint64_t answer_ms = deadline_usual_end_ms(shard);
     uint32_t regions = 0;
     for (uint32_t region = 0; region < LIMIT_REGIONS; region++) {
         const struct instant asked_at = shard->region_rings->asked_at[region];

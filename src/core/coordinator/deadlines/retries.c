@@ -99,10 +99,11 @@ static bool may_succeed_later(const struct shard *shard, const struct operation 
 
 bool retries_take_failure(struct shard *shard, const struct operation *operation, const struct origin *origin,
                           const struct result *result, struct instant began) {
-    /* A redirect gets here only if the router has had no time left to follow it. */
+    /* A redirect gets here only if the router has had no time left to follow it. A transaction that was to run at its
+     * sender gets here only if the relay has found that unsafe. */
     const enum retry retry = retry_of(result) == RETRY_REDIRECTED ? RETRY_IF_DISTURBED : retry_of(result);
-    if (retry == RETRY_NEVER || origin->kind == ORIGIN_MESSAGE || operation_place(operation) != PLACE_COORDINATOR ||
-        operation_is(operation, TRAIT_SLEEPS)) {
+    if (retry == RETRY_NEVER || retry == RETRY_AT_SENDER || origin->kind == ORIGIN_MESSAGE ||
+        operation_place(operation) != PLACE_COORDINATOR || operation_is(operation, TRAIT_SLEEPS)) {
         return false;
     }
     if (retry == RETRY_IN_QUEUE || retry == RETRY_BEHIND_WORK) {

@@ -79,15 +79,15 @@ struct long_write *long_write_find(struct shard *shard, struct request *request,
 
 void long_write_end(struct shard *shard, struct request *request) {
     uint64_t task_ns = shard_now(shard).ns - request->write.task_began.ns;
+    const uint64_t task_ms = task_ns / NS_PER_MS;
     request->write.length = WRITE_LONG;
-    request->write.task_ms += (uint32_t)(task_ns / NS_PER_MS);
-    deadline_add_work(shard, &request->operation, request->begun, (1 + DEADLINES_MAX) * (task_ns / NS_PER_MS));
+    request->write.task_ms += (uint32_t)task_ms;
+    deadline_add_work(shard, &request->operation, request->begun, task_ms + deadline_merge_ms(task_ms));
     request->begun = instant_after_ns(request->begun, task_ns);
     long_tasks_cancel(shard, request->operation.key, request->id);
 }
 
-/* The other replicas merge the write in tasks of their own, which take about as long as this node's. */
 bool long_write_is_at_work(const struct shard *shard, const struct request *request) {
     return request->write.length == WRITE_LONG_IN_TASK ||
-           shard_now(shard).ns < instant_after_ms(request->begun, DEADLINES_MAX * (uint64_t)request->write.task_ms).ns;
+           shard_now(shard).ns < instant_after_ms(request->begun, deadline_merge_ms(request->write.task_ms)).ns;
 }
