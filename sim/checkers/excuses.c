@@ -23,6 +23,7 @@ const char *excuse_name(enum excuse excuse) {
         [EXCUSE_STALE_USERS] = "stale-users",
         [EXCUSE_OTHER_REGION] = "other-region",
         [EXCUSE_LAG_UNKNOWN] = "lag-unknown",
+        [EXCUSE_BACKLOG_STUCK] = "backlog-stuck",
         [EXCUSE_REGION_LOST] = "region-lost",
         [EXCUSE_LATE_EXPIRY] = "late-expiry",
         [EXCUSE_PURGE_UNDER_WAY] = "purge-under-way",

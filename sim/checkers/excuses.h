@@ -33,8 +33,9 @@ enum excuse {
     EXCUSE_PURGE_WAITS, /* a tombstone is still there because clocks disagree, or a scrub has just found a loss */
     EXCUSE_STALE_USERS, /* a node has not heard of a change of users yet */
 
-    EXCUSE_LAG_UNKNOWN, /* the lag leaves out a write, because W nodes have failed or a failure is unnoticed */
-    EXCUSE_REGION_LOST, /* a region was destroyed, and the write was younger than its reported lag */
+    EXCUSE_LAG_UNKNOWN,   /* the lag leaves out a write, because W nodes have failed or a failure is unnoticed */
+    EXCUSE_BACKLOG_STUCK, /* a backlog is not shipped, while a partition may lack a majority */
+    EXCUSE_REGION_LOST,   /* a region was destroyed, and the write was younger than its reported lag */
 
     EXCUSE_LATE_EXPIRY,     /* one of the last reads repairs a replica, because an earlier one has recorded an expiry */
     EXCUSE_PURGE_UNDER_WAY, /* one of the last reads repairs a replica, while tombstones are being purged */

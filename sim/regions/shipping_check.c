@@ -229,7 +229,8 @@ bool shipping_check_has_shipped(const struct region_run *run, struct instant unt
         has_shipped = has_shipped &&
                       (!regions_have(run->shipping.serving, to) || reported_until_ns(run, ALL_REGIONS, to) > until.ns);
     }
-    return has_shipped || count_down(run, ALL_REGIONS) >= cluster_copies_min(run->cluster) || may_lack_majority(run);
+    const bool is_unknown = count_down(run, ALL_REGIONS) >= cluster_copies_min(run->cluster) || may_lack_majority(run);
+    return has_shipped || excuse_grant(run->history, is_unknown ? EXCUSE_BACKLOG_STUCK : EXCUSE_NONE, NULL);
 }
 
 void shipping_check_trace(const struct region_run *run) {

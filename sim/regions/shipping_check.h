@@ -28,7 +28,7 @@ void shipping_check_on_answer(struct region_run *run, struct client *client, con
  * The other checkers go on demanding the rest. */
 void shipping_check_region_lost(struct region_run *run, uint32_t region);
 /* No running node reports an unshipped write from before `until`, or so many nodes are down that a partition may have
- * no replica left. */
+ * no majority left. The second case counts as an excuse. */
 bool shipping_check_has_shipped(const struct region_run *run, struct instant until);
 void shipping_check_trace(const struct region_run *run);
 
