@@ -202,6 +202,20 @@ def test_an_export_is_complete_where_nodes_list_only_their_share():
             assert redis("DBSIZE") == 100
 
 
+def test_an_export_reads_a_key_in_pages_if_it_is_too_large_for_dump():
+    """Without the right to MEMORY USAGE, the export learns of the key's size only from that error."""
+    with start_gramme(**{"memory-limit": "128mb"}) as cluster, cluster.nodes[0].connect() as client:
+        path, count = os.path.join(cluster.folder, "out.rdb"), 180_000
+        for first in range(0, count, 10_000):
+            client.command("SADD", "set", *range(first, first + 10_000))
+        client.command("ACL", "SETUSER", "default", "-memory")
+        client.send(harness.encode("DUMP", "set"))
+        assert str(client.read_reply(errors_raise=False)).startswith("ERR")
+        gramme("export", path, address(cluster.nodes[0]))
+        with Redis(file=path) as redis:
+            assert redis("SCARD", "set") == count
+
+
 def test_a_stream_value_whose_encoding_depends_on_the_server():
     with start_gramme() as cluster:
         node, path = cluster.nodes[0], os.path.join(cluster.folder, "out.rdb")
