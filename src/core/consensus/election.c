@@ -134,7 +134,11 @@ static void advance(struct shard *shard, struct leader *leader) {
     } else if (waits) {
         return;
     } else if (voters_have_majority(&leader->voters, round->granted, leader->out_of_sync)) {
-        (is_pre_vote ? elect : open_term)(shard, leader);
+        if (!is_pre_vote) {
+            open_term(shard, leader);
+        } else if (log_store_has_room_for_vote(shard, NULL)) {
+            elect(shard, leader);
+        }
     } else if (!voters_have_majority(&leader->voters, round->granted | awaited, leader->out_of_sync)) {
         term_end_without_majority(shard, leader);
     }
@@ -284,7 +288,12 @@ static struct vote vote_on(struct shard *shard, struct member_index candidate, c
     return vote;
 }
 
+/* A ballot that gets no answer is repeated. */
 static void answer_ballot(struct shard *shard, const struct source *source, const struct leader_ballot *ballot) {
+    if (ballot->kind != BALLOT_PRE_VOTE &&
+        !log_store_has_room_for_vote(shard, source_output(shard, source, BULK_BYTES))) {
+        return;
+    }
     const struct vote vote = vote_on(shard, source->lane->peer->member, ballot);
     if (vote.kind == VOTE_GRANTED && ballot->kind == BALLOT_ELECT) {
         shard_trace_peer(shard, TRACE_VOTED, source->lane->peer->member, NULL);

@@ -75,8 +75,32 @@ static enum storage_status write_vote(struct shard *shard, struct acceptor *acce
     return status;
 }
 
+static size_t vote_bytes_max(const struct shard *shard) {
+    const struct memory_budget *budget = shard->load.budget.shared;
+    return budget != NULL ? budget->transit_bytes / 2 / shard->options.shard_count : SIZE_MAX;
+}
+
+static void on_votes_written(struct shard *shard, uint64_t bytes, bool is_durable) {
+    (void)is_durable;
+    shard->log_store->vote_bytes -= bytes;
+}
+
 enum storage_status log_store_write_vote(struct shard *shard, struct acceptor *acceptor, uint64_t token) {
-    return write_vote(shard, acceptor, DURABILITY_SYNC, token);
+    struct log_store *store = shard->log_store;
+    const enum storage_status status = write_vote(shard, acceptor, DURABILITY_SYNC, token);
+    const size_t bytes = acceptor->log.entry_bytes + acceptor->log.receipts.bytes;
+    store->vote_bytes += bytes;
+    store->unawaited_vote_bytes += bytes;
+    if (store->unawaited_vote_bytes > vote_bytes_max(shard) / 2) {
+        write_barrier(shard, DURABILITY_SYNC, on_votes_written, store->unawaited_vote_bytes);
+        store->unawaited_vote_bytes = 0;
+    }
+    return status;
+}
+
+bool log_store_has_room_for_vote(const struct shard *shard, const struct buffer *output) {
+    return shard->log_store->vote_bytes <= vote_bytes_max(shard) &&
+           (output == NULL || buffer_size(output) <= vote_bytes_max(shard));
 }
 
 /* ---- changes ---- */

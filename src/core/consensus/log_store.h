@@ -22,7 +22,9 @@ struct log_store {
     uint64_t generations;
     uint32_t next_slot;
     uint32_t stored_slots;
-    size_t bytes; /* of the log records since the last checkpoint */
+    size_t bytes;                /* of the log records since the last checkpoint */
+    size_t vote_bytes;           /* of the logs that votes have written, and that may not be durable yet */
+    size_t unawaited_vote_bytes; /* the part of them that no barrier waits for */
     uint32_t outdated_count;
     struct instant checkpointed_at;
     bool wants_flush;
@@ -60,5 +62,8 @@ bool log_store_needs_sync(const struct shard *shard);
 enum storage_status log_store_flush(struct shard *shard, uint64_t token, size_t *ret_bytes);
 /* Writes the vote record now, with an fsync. It answers likewise. */
 enum storage_status log_store_write_vote(struct shard *shard, struct acceptor *acceptor, uint64_t token);
+/* Each vote copies its log, and nothing has claimed room for that. A shard therefore casts no further vote while so
+ * many of these copies wait for the disk, or for the connection with that output, which may be NULL. */
+bool log_store_has_room_for_vote(const struct shard *shard, const struct buffer *output);
 
 #endif
