@@ -75,12 +75,20 @@ void journal_close(struct journal *journal) {
 
 /* ---- volumes that come and go; the mutex is held ---- */
 
+/* Spare volumes are resident, so they share the limit with those in use. */
+static bool fits_beside_spares(const struct journal *journal, size_t bytes) {
+    const struct journal_options *options = &journal->options;
+    return options->bytes_max == 0 ||
+           atomic_load(&journal->memory_bytes) + journal->spares * options->volume_bytes + bytes <= options->bytes_max;
+}
+
 /* What memory costs is paid once: the next volume takes it over. */
 static void keep_or_discard(struct journal *journal, struct journal_volume *volume) {
     uint32_t keys = generation_keys_in(journal->options.volume_bytes);
     bool is_usual =
         volume->generation.capacity == journal->options.volume_bytes && volume->generation.slot_count / 4 * 3 > keys;
-    if (journal->spares == journal->options.waiting_most || !is_usual) {
+    if (journal->spares == journal->options.waiting_most || !is_usual ||
+        !fits_beside_spares(journal, volume->generation.capacity)) {
         pile_push(&journal->unwanted, volume);
         return;
     }
@@ -182,12 +190,16 @@ static int begin_volume(struct journal *journal, size_t bytes, uint32_t records)
     sweep(journal);
     bool is_usual = journal->spare != NULL && journal->spare->generation.capacity == capacity && least <= capacity &&
                     records <= keys;
+    while (!is_usual && journal->spare != NULL && !fits_beside_spares(journal, least)) {
+        journal_volume_free(take_spare(journal));
+    }
     struct journal_volume *volume =
         is_usual ? journal_volume_reuse(take_spare(journal), journal->last_number + 1, seed)
                  : journal_volume_make(journal->last_number + 1, seed, least > capacity ? least : capacity,
                                        records > keys ? records : keys);
     if (least > capacity) {
         generation_expect_one_frame(&volume->generation);
+        volume->oversized_bytes = least;
     }
     volume->keys_most = records > keys ? records : keys;
     error = create_file(journal, volume);
@@ -198,6 +210,7 @@ static int begin_volume(struct journal *journal, size_t bytes, uint32_t records)
     atomic_store(&volume->written, JOURNAL_HEAD_BYTES);
     volume->begun = instant_now();
     journal->has_begun = true;
+    atomic_fetch_add(&journal->oversized_bytes, volume->oversized_bytes);
     pthread_mutex_lock(&journal->sync_mutex);
     journal->folder_lags = true;
     journal_add_volume(journal, volume);
@@ -606,6 +619,7 @@ int journal_retire(struct journal *journal, struct journal_volume *volume, struc
     }
     pthread_mutex_unlock(&journal->sync_mutex);
     atomic_fetch_sub(&journal->memory_bytes, volume->generation.bytes);
+    atomic_fetch_sub(&journal->oversized_bytes, volume->oversized_bytes);
     volume->buried_at = atomic_fetch_add(&journal->epoch, 1) + 1;
     pthread_mutex_unlock(&journal->mutex);
 

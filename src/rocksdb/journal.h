@@ -28,7 +28,8 @@ enum { JOURNAL_PATH_BYTES = 2048, JOURNAL_NAME_BYTES = 48 };
 
 struct journal_volume {
     struct generation generation;
-    uint32_t keys_most; /* then it is full, though its index may have room for more */
+    uint32_t keys_most;     /* then it is full, though its index may have room for more */
+    size_t oversized_bytes; /* its part of the journal's */
     uint64_t number;
     uint64_t seed;
     char name[JOURNAL_NAME_BYTES];
@@ -90,6 +91,7 @@ struct journal {
     uint32_t spares;
     struct journal_volume *unwanted; /* nobody looks at them, and their memory is to go back */
     _Atomic size_t memory_bytes;
+    _Atomic size_t oversized_bytes;  /* of the volumes that were made for one large frame, until they are retired */
     _Atomic uint64_t appended_bytes; /* since it was opened */
 };
 

@@ -756,6 +756,10 @@ static uint64_t objects_about(const struct rocksdb_leaf *leaf) {
     return count;
 }
 
+size_t rocksdb_leaf_oversized_bytes(const struct rocksdb_leaf *leaf) {
+    return atomic_load_explicit(&leaf->journal.oversized_bytes, memory_order_relaxed);
+}
+
 void rocksdb_leaf_statistics(struct rocksdb_leaf *leaf, struct rocksdb_leaf_statistics *ret_statistics) {
     *ret_statistics = (struct rocksdb_leaf_statistics){
         .batches = atomic_load_explicit(&leaf->batches, memory_order_relaxed),

@@ -128,4 +128,7 @@ void rocksdb_leaf_give_up(struct rocksdb_leaf *leaf);
 /* The sentence of the error that made the leaf fail; empty when it hasn't. */
 void rocksdb_leaf_failure(struct rocksdb_leaf *leaf, char ret_text[ROCKSDB_LEAF_TEXT_BYTES]);
 
+/* The WAL segments that were made for one large batch, and are not flushed yet. From any thread, and cheap. */
+size_t rocksdb_leaf_oversized_bytes(const struct rocksdb_leaf *leaf);
+
 #endif

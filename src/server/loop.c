@@ -451,6 +451,7 @@ static void loop_flush_early(struct loop *loop) {
 static void loop_account_memory(struct loop *loop) {
     struct memory_budget *budget = &loop->node->memory_budget;
     (void)memory_budget_report(budget, MEMORY_FOR_BACKLOG, &loop->unwritten, store_unwritten_bytes(loop->store));
+    node_leaf_report_backlog(loop->node->leaf, budget);
     shard_report_output_sent(loop->shard);
     cache_budget_end_turn(&loop->allocations, loop->store, loop->node->config->memory_limit_bytes,
                           cache_budget_promised_bytes(budget));

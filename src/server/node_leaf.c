@@ -37,6 +37,7 @@ struct node_leaf {
     struct rocksdb_leaf_options options;
     uint32_t looks; /* calls of node_leaf_look() */
     atomic_bool has_scrub_finding;
+    _Atomic size_t reported_backlog_bytes;
     int64_t opened_ms;
     enum node_leaf_state state_told;
 };
@@ -203,6 +204,15 @@ enum node_leaf_state node_leaf_state(const struct node_leaf *leaf) {
 
 struct disk_space node_leaf_space(const struct node_leaf *leaf) {
     return leaf->rocksdb == NULL ? (struct disk_space){0} : rocksdb_leaf_space(leaf->rocksdb);
+}
+
+/* An increase is added before another thread can subtract it, so the sum never falls below zero. */
+void node_leaf_report_backlog(struct node_leaf *leaf, struct memory_budget *budget) {
+    const size_t bytes = leaf->rocksdb != NULL ? rocksdb_leaf_oversized_bytes(leaf->rocksdb) : 0;
+    if (bytes != atomic_load_explicit(&leaf->reported_backlog_bytes, memory_order_relaxed)) {
+        atomic_fetch_add(&budget->used[MEMORY_FOR_BACKLOG], bytes);
+        atomic_fetch_sub(&budget->used[MEMORY_FOR_BACKLOG], atomic_exchange(&leaf->reported_backlog_bytes, bytes));
+    }
 }
 
 static void log_scrub_findings(struct node_leaf *leaf) {

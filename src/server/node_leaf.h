@@ -4,6 +4,7 @@
 #define GRAMME_SERVER_NODE_LEAF_H
 
 #include "base/disk_space.h"
+#include "base/memory_budget.h"
 #include "server/config.h"
 #include "store/leaf.h"
 
@@ -42,6 +43,10 @@ struct leaf_port *node_leaf_port(struct node_leaf *leaf, uint32_t shard);
 
 /* How long its disk takes at least to make a write last; 0 of what is kept in memory. From any thread, and cheap. */
 uint64_t node_leaf_sync_delay_ns(const struct node_leaf *leaf);
+
+/* Counts the large values that wait for their flush as backlog, because a flush copies each of them twice. From any
+ * thread, and cheap. */
+void node_leaf_report_backlog(struct node_leaf *leaf, struct memory_budget *budget);
 
 enum { NODE_LEAF_TEXT_SIZE = 512 };
 /* NULL with `storage memory`. */

@@ -538,9 +538,29 @@ static void large_volumes_are_limited_by_their_bytes(void **state) {
     journal_give_up(&journal);
     assert_int_equal(append(&journal, 1, VALUE_BYTES, false), 0);
     assert_int_equal(append(&journal, 2, VALUE_BYTES, false), ECANCELED);
+    assert_in_range(atomic_load(&journal.oversized_bytes), VALUE_BYTES, journal.options.bytes_max);
     assert_int_equal(journal_retire(&journal, journal_oldest_full(&journal), &(struct pace){0}), 0);
+    assert_int_equal(atomic_load(&journal.oversized_bytes), 0);
     assert_int_equal(append(&journal, 2, VALUE_BYTES, false), 0);
     assert_int_equal(append(&journal, 3, 1, false), 0);
+    journal_close(&journal);
+    folder_remove(&folder);
+}
+
+static void a_large_volume_takes_the_memory_of_spare_ones(void **state) {
+    (void)state;
+    struct folder folder;
+    struct journal journal;
+    open_new(&folder, &journal);
+    const size_t volume_bytes = journal.options.volume_bytes;
+    journal.options.bytes_max = 2 * volume_bytes;
+    assert_int_equal(append(&journal, 1, 1, false), 0);
+    journal_end_volume(&journal);
+    assert_int_equal(journal_retire(&journal, journal_oldest_full(&journal), &(struct pace){0}), 0);
+    assert_int_equal(journal.spares, 1);
+    assert_int_equal(journal_append_begin(&journal, volume_bytes + 1, 1, true), 0);
+    assert_int_equal(journal.spares, 0);
+    assert_int_equal(journal_append_end(&journal, false), 0);
     journal_close(&journal);
     folder_remove(&folder);
 }
@@ -608,6 +628,7 @@ int main(void) {
         cmocka_unit_test(a_flush_takes_its_time_only_while_there_is_some),
         cmocka_unit_test(a_drain_waits_for_no_volume_that_is_begun_behind_it),
         cmocka_unit_test(large_volumes_are_limited_by_their_bytes),
+        cmocka_unit_test(a_large_volume_takes_the_memory_of_spare_ones),
         cmocka_unit_test(file_and_memory_of_a_volume_go_back_with_rests),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
