@@ -31,9 +31,8 @@ struct pending *pending_begin(struct front *front, struct session *session, cons
     pending->begun = front->now;
     pending->is_muted = session->replies == REPLIES_OFF || session->replies == REPLIES_SKIP;
     pending->command = session->last_command;
-    if (session->reservation.room.claim != 0 && session->reservation.wait == MEMORY_WAIT_NONE) {
-        pending->room = session->reservation.room;
-        session->reservation.room = (struct write_room){0};
+    if (session->reservation.room.claim != 0 || session->reservation.room.unclaimed_bytes != 0) {
+        reservations_begin_command(front, session, pending);
     }
     pending->tracking = session->cache != NULL ? accesses_wanted(session) : PENDING_UNTRACKED;
     if (kind != NULL) {

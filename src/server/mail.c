@@ -63,7 +63,7 @@ void mail_free(struct mail *mail) {
 }
 
 void mail_discard(struct buffer *letters) {
-    enum { KEPT_BYTES = 1024 * 1024 };
+    enum { KEPT_BYTES = 256 * 1024 };
     buffer_clear(letters);
     buffer_shrink(letters, KEPT_BYTES);
 }

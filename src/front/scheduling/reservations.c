@@ -11,6 +11,12 @@ enum {
     WAIT_DEADLINES_MAX = 30,
     FREE_INPUT_BYTES = 2 * MEMORY_LARGE_BYTES,
     ELEMENT_BYTES_PER_VALUE_BYTE = 4, /* so a command with some hundred arguments is large too */
+    /* A transaction needs this for each key, however small: its lock at the leader, and its state at the origin. */
+    KEY_COST_BYTES = 3072,
+    UNCLAIMED_KEYS_MAX = 64,
+    UNCOUNTED_WRITE_BYTES_MAX = 2048, /* `max-requests` and the run queue bound such writes well enough */
+    UNCLAIMED_DIVISOR = 32,    /* of the share for writes. Each replica copies the writes of all nodes several times */
+    QUEUED_BYTES_PER_KEY = 16, /* a low guess, which saves decoding a short queue */
 };
 
 static struct session *session_of(struct list_node *node) {
@@ -149,7 +155,7 @@ static bool receives_large_command(const struct session *session) {
 static bool may_receive(struct front *front, struct session *session) {
     struct memory_budget *budget = front->options.memory;
     if (memory_permit_holder(budget, PERMIT_RECEIVE) == session ||
-        reservations_of_others(front, 0) <= budget->tight_bytes) {
+        reservations_of_others(front, 0) <= budget->tight_bytes / 2) {
         return true;
     }
     if (reservations_are_full(front, bytes_of(session)) ||
@@ -226,20 +232,42 @@ static struct key_list keys_of(const struct call *call, const struct batch *batc
     return list;
 }
 
+/* Small writes add up when there are very many, so only a limited amount of them may be in progress without a claim. */
+static bool may_skip_claim(const struct call *call, size_t bytes) {
+    const struct front *front = call->front;
+    if (bytes <= UNCOUNTED_WRITE_BYTES_MAX) {
+        return true;
+    }
+    const size_t bytes_max = front->options.memory->write_bytes / UNCLAIMED_DIVISOR / front->options.shard_count;
+    const bool may_skip = bytes <= MEMORY_LARGE_BYTES && front->reservations.unclaimed_bytes <= bytes_max;
+    call->session->reservation.room.unclaimed_bytes = may_skip ? bytes : 0;
+    return may_skip;
+}
+
+static void claim_room(const struct call *call, struct room_request request, struct key_list list) {
+    request.keys = list.keys;
+    request.key_count = list.count;
+    request.other_bytes += list.count * KEY_COST_BYTES;
+    call->session->reservation.room = (struct write_room){.claim = core_claim_room(call->front->port.core, &request),
+                                                          .value_bytes = request.value_bytes};
+}
+
 /* `batch` is the queue of an EXEC, or NULL. */
 static void claim_room_if_large(const struct call *call, const struct batch *batch) {
     struct room_request request = {.value_bytes = batch != NULL ? buffer_size(&batch->commands) : 0,
                                    .other_bytes =
                                        element_cost(ELEMENTS_READ, batch != NULL ? batch->count : call->count, 0)};
+    const bool may_be_wide = call->count + request.value_bytes / QUEUED_BYTES_PER_KEY > UNCLAIMED_KEYS_MAX;
     for (size_t i = 0; i < call->count; i++) {
         request.value_bytes += call->arguments[i].size;
     }
-    if (request.value_bytes + request.other_bytes / ELEMENT_BYTES_PER_VALUE_BYTE > MEMORY_LARGE_BYTES) {
+    const bool is_large =
+        !may_skip_claim(call, request.value_bytes + request.other_bytes / ELEMENT_BYTES_PER_VALUE_BYTE);
+    if (is_large || may_be_wide) {
         const struct key_list list = keys_of(call, batch);
-        request.keys = list.keys;
-        request.key_count = list.count;
-        call->session->reservation.room =
-            (struct write_room){core_claim_room(call->front->port.core, &request), request.value_bytes};
+        if (is_large || list.count > UNCLAIMED_KEYS_MAX) {
+            claim_room(call, request, list);
+        }
     }
 }
 
@@ -296,14 +324,14 @@ bool reservations_admit(struct call *call) {
 
 bool reservations_admit_run(struct call *call, const struct call *calls, size_t count, size_t bytes) {
     struct front *front = call->front;
-    struct write_room *room = &call->session->reservation.room;
-    if (front->options.memory != NULL && room->claim == 0 && bytes > MEMORY_LARGE_BYTES) {
+    const struct write_room *room = &call->session->reservation.room;
+    if (front->options.memory != NULL && room->claim == 0 &&
+        (count > UNCLAIMED_KEYS_MAX || !may_skip_claim(call, bytes))) {
         struct key_list list = {0};
         for (size_t i = 0; i < count; i++) {
             add_keys(call, calls[i].arguments, calls[i].count, &list);
         }
-        const struct room_request request = {.value_bytes = bytes, .keys = list.keys, .key_count = list.count};
-        *room = (struct write_room){core_claim_room(front->port.core, &request), bytes};
+        claim_room(call, (struct room_request){.value_bytes = bytes}, list);
     }
     if (room->claim == 0 || core_has_room(front->port.core, room->claim)) {
         return true;
@@ -312,13 +340,24 @@ bool reservations_admit_run(struct call *call, const struct call *calls, size_t 
     return false;
 }
 
+void reservations_begin_command(struct front *front, struct session *session, struct pending *pending) {
+    if (session->reservation.wait == MEMORY_WAIT_NONE) {
+        pending->room = session->reservation.room;
+        session->reservation.room = (struct write_room){0};
+        front->reservations.unclaimed_bytes += pending->room.unclaimed_bytes;
+    }
+}
+
 void reservations_revoke(struct front *front, struct session *session) {
+    session->reservation.room.unclaimed_bytes = 0;
     if (session->reservation.room.claim != 0 && session->reservation.wait != MEMORY_WAIT_COMMAND) {
         core_release_room(front->port.core, &session->reservation.room.claim);
     }
 }
 
 void reservations_end_command(struct front *front, struct pending *pending) {
+    front->reservations.unclaimed_bytes -= pending->room.unclaimed_bytes;
+    pending->room.unclaimed_bytes = 0;
     if (pending->room.claim != 0) {
         core_release_room(front->port.core, &pending->room.claim);
         reservations_note_progress(front);

@@ -25,6 +25,7 @@ enum memory_wait { MEMORY_WAIT_NONE, MEMORY_WAIT_INPUT, MEMORY_WAIT_COMMAND, MEM
 struct write_room {
     uint64_t claim; /* 0: none */
     size_t value_bytes;
+    size_t unclaimed_bytes; /* of a write that was small enough to start without a claim */
 };
 
 /* A session's part. */
@@ -44,6 +45,7 @@ struct reservations {
     size_t free_bytes;       /* counted apart, or many waiting sessions would leave no room for any of them */
     size_t read_bytes;       /* for the results of reads that are being repeated */
     size_t late_write_bytes; /* for the replies of writes that have turned out to be large */
+    size_t unclaimed_bytes;  /* of the writes in progress */
     struct memory_account clients, short_input;
     struct instant recounted;
 };
@@ -56,6 +58,8 @@ bool reservations_admit(struct call *call);
 /* Likewise for pipelined commands of that total size, which are to run as one transaction (ordering/runs.h). The caller
  * makes the first of them wait. */
 bool reservations_admit_run(struct call *call, const struct call *calls, size_t count, size_t bytes);
+/* The session's next command has begun, and takes over what it was granted. */
+void reservations_begin_command(struct front *front, struct session *session, struct pending *pending);
 /* Returns what was granted to a command that has not taken it over. */
 void reservations_revoke(struct front *front, struct session *session);
 void reservations_end_command(struct front *front, struct pending *pending);

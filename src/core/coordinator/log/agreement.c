@@ -230,6 +230,7 @@ void agreement_propose(struct shard *shard, struct request *request, struct view
     request->agreement.bytes = buffer_size(change);
     enter(request,
           leader_append_encoded(shard, leader, buffer_view(change), request->keyspace->durability != DURABILITY_SYNC));
+    buffer_release_if_large(change);
 }
 
 struct request *agreement_holder(const struct shard *shard, const struct log_entry *entry, struct view key) {
