@@ -177,8 +177,13 @@ static void schedule_hedge(struct shard *shard, struct request *request) {
 
 /* ---- read repair ---- */
 
+/* A read cannot wait for room at the replica, so a large value is left to anti-entropy, which claims it. */
 static void send_repair(struct shard *shard, const struct request *request, struct member_index member,
                         struct view object) {
+    if (object.size > MEMORY_LARGE_BYTES && shard->load.budget.shared != NULL) {
+        missed_writes_notify(shard, request->partition, member);
+        return;
+    }
     struct buffer *output = key_lane_output(shard, request->operation.key, member, request->partition, object.size);
     if (output == NULL) {
         return;
