@@ -32,6 +32,11 @@ LOADS = {
     "INCR, one client": "--mix incr --connections 1",
     "HSET": "--mix hset",
     "HSET, one client": "--mix hset --connections 1",
+    "HGET": "--mix hget",
+    "ZADD": "--mix zadd --elements 1000",
+    "LPUSH or RPOP": "--mix list",
+    "Script on one key": "--mix limit",
+    "MULTI of 2 keys": "--mix transfer",
     "MSET of 10 keys": "--mix mset --elements 10",
     "100 SETs in MULTI": "--mix multi-set --elements 100 --keys 1000000",
     "Transfer in a script": "--mix transfer-script",
@@ -44,10 +49,14 @@ def cpu_ns(system: Any) -> int:
     return sum(int(file.read_text().split()[0]) for file in files)
 
 
+def load_command(options: argparse.Namespace, system: Any) -> list[str]:
+    ports = system.ports[:1] if options.one_address else system.ports
+    return [f"{options.build}/gramme-load", "--target", ",".join(f"{systems.LOOPBACK}:{port}" for port in ports)]
+
+
 def cost_us(options: argparse.Namespace, system: System, load: str, seed: int) -> float:
-    targets = ",".join(f"{systems.LOOPBACK}:{port}" for port in system.ports)
-    command = [f"{options.build}/gramme-load", "--json", "--target", targets, "--wait", str(system.wait), "--seed",
-               str(seed), "--seconds", str(options.seconds), "--connections", "32", *load.split()]
+    command = [*load_command(options, system), "--json", "--wait", str(system.wait), "--seed", str(seed), "--seconds",
+               str(options.seconds), *load.split()]
     before_ns = cpu_ns(system)
     report = json.loads(subprocess.run(command, stdout=subprocess.PIPE, check=True, timeout=120).stdout)
     if report["failed"] > 0:
@@ -76,6 +85,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--build", default=str(page_tables.ROOT / "build" / "bench"), help="this build's folder")
     parser.add_argument("--against", action="append", default=[], metavar="FOLDER", help="another build's folder")
     parser.add_argument("--redis", action="store_true", help="compare with Redis and two replicas too")
+    parser.add_argument("--one-address", action="store_true", help="connect all clients to the first node")
     parser.add_argument("--only", default="", metavar="REGEX", help=f"choose among: {'; '.join(LOADS)}")
     parser.add_argument("--consistency", default="eventual", choices=["eventual", "linearizable"])
     parser.add_argument("--rounds", type=int, default=21)
@@ -102,9 +112,9 @@ def main() -> int:
             system.start(f"{folder}/{place}")
         for system in compared:
             system.await_ready()
-            subprocess.run([f"{options.build}/gramme-load", "--target", f"{systems.LOOPBACK}:{system.ports[0]}",
-                            "--in-order", "--pipeline", "16", "--operations", "100000"],
-                           stdout=subprocess.DEVNULL, check=True, timeout=120)
+            for mix in ("set", "hset"):
+                subprocess.run([*load_command(options, system), "--mix", mix, "--in-order", "--pipeline", "16",
+                                "--operations", "100000"], stdout=subprocess.DEVNULL, check=True, timeout=120)
         rows = {name: compare(options, compared, load) for name, load in loads.items()}
     print(page_tables.markdown(page_tables.table("Command", rows)), end="")
     return 0
