@@ -144,7 +144,7 @@ static void advance(struct shard *shard, struct leader *leader) {
     } else if (voters_have_majority(&leader->voters, round->granted, leader->out_of_sync)) {
         if (!is_pre_vote) {
             open_term(shard, leader);
-        } else if (log_store_has_room_for_vote(shard, NULL)) {
+        } else if (log_store_has_room_for_vote(shard, leader->acceptor, NULL)) {
             elect(shard, leader);
         }
     } else if (!voters_have_majority(&leader->voters, round->granted | awaited, leader->out_of_sync)) {
@@ -245,11 +245,12 @@ void election_on_vote(struct shard *shard, const struct source *source, struct v
 /* ---- other replicas' ballots ---- */
 
 /* A leader that declines also checks that it still leads, or an idle one could decline for ever. Of two candidates, the
- * less preferred one gives way. */
+ * less preferred one gives way, and so does one that has no room for its own vote. */
 static void answer_pre_vote(struct shard *shard, struct member_index candidate, struct vote *vote) {
     struct leader *leader = leader_find(shard, vote->partition);
     const enum leader_role role = leader != NULL ? leader->role : LEADER_FOLLOWS;
-    if (role == LEADER_PRE_VOTES && pre_vote_precedes(shard, vote->partition, candidate, shard->self)) {
+    if (role == LEADER_PRE_VOTES && (pre_vote_precedes(shard, vote->partition, candidate, shard->self) ||
+                                     !log_store_has_room_for_vote(shard, leader->acceptor, NULL))) {
         term_end(shard, leader);
     } else if (role != LEADER_FOLLOWS && role != LEADER_ENDS) {
         vote->kind = VOTE_DECLINED;
@@ -301,8 +302,8 @@ static struct vote vote_on(struct shard *shard, struct member_index candidate, c
 
 /* A ballot that gets no answer is repeated. */
 static void answer_ballot(struct shard *shard, const struct source *source, const struct leader_ballot *ballot) {
-    if (ballot->kind != BALLOT_PRE_VOTE &&
-        !log_store_has_room_for_vote(shard, source_output(shard, source, BULK_BYTES))) {
+    if (ballot->kind != BALLOT_PRE_VOTE && !log_store_has_room_for_vote(shard, acceptor_of(shard, ballot->partition),
+                                                                        source_output(shard, source, BULK_BYTES))) {
         return;
     }
     const struct vote vote = vote_on(shard, source->lane->peer->member, ballot);

@@ -25,7 +25,8 @@ struct leases {
     struct peer_leases *peers; /* by member */
     uint64_t votes;            /* of this shard */
     uint64_t generation;       /* counts the grants that have shown another process, or further votes */
-    struct instant read_at;    /* by the boot clock */
+    struct instant read_at;    /* the last step with a read */
+    bool is_frequent;          /* that step has followed another one closely */
 };
 
 void leases_init(struct shard *shard) {
@@ -96,15 +97,17 @@ bool leases_cover(struct shard *shard, struct partition partition) {
         return false;
     }
     const struct instant now = shard->options.driver.boot_clock(shard->options.driver.self);
-    const bool is_frequent = now.ns < instant_after_ms(leases->read_at, HELD_MS).ns;
-    leases->read_at = now;
+    if (leases->read_at.ns != shard_now(shard).ns) { /* one read may ask twice in its step */
+        leases->is_frequent = !shard_has_elapsed(shard, leases->read_at, HELD_MS);
+        leases->read_at = shard_now(shard);
+    }
     if (leader->lease_generation != leases->generation) {
         leader->lease_generation = leases->generation;
         leader->lease_probe = leader->probe + 1;
         leader_await_confirmation(shard, leader, NULL);
         leader->news |= NEWS_FOR_ALL;
     }
-    const uint32_t grantors = find_and_renew(shard, leader, now, is_frequent);
+    const uint32_t grantors = find_and_renew(shard, leader, now, leases->is_frequent);
     if (!voters_have_majority(&leader->voters, grantors, leader->out_of_sync) || leader->time_index > leader->commit ||
         !acceptor_is_in_sync(shard, partition)) {
         return false;
@@ -140,7 +143,8 @@ void leases_on_grant(struct shard *shard, const struct source *source, struct vi
 void leases_on_request(struct shard *shard, const struct source *source, struct view body) {
     struct leases *leases = shard->leaders->leases;
     struct message_lease lease;
-    if (!uses_leases(shard) || !is_from_present_process(source) || !message_decode_lease(body, &lease)) {
+    if (!uses_leases(shard) || !is_from_present_process(source) || !message_decode_lease(body, &lease) ||
+        !ring_is_awaited(shard->ring, source->lane->peer->member)) {
         return;
     }
     struct buffer *output = source_output(shard, source, 0);

@@ -8,6 +8,9 @@
 #include "wire/log/vote_record.h"
 
 enum { LOADS_MAX = 64, KEPT_BUFFER_BYTES = 256 * 1024 };
+/* A vote with a small log needs no room. A connection also carries the writes that have claimed room, which may be four
+ * times as much as the votes. */
+enum { SMALL_LOG_BYTES = 2048, OUTPUT_PER_VOTE_BYTE = 5 };
 /* See checkpoint_is_due(). */
 enum {
     CHECKPOINT_MS_MIN = 1000,
@@ -98,9 +101,12 @@ enum storage_status log_store_write_vote(struct shard *shard, struct acceptor *a
     return status;
 }
 
-bool log_store_has_room_for_vote(const struct shard *shard, const struct buffer *output) {
-    return shard->log_store->vote_bytes <= vote_bytes_max(shard) &&
-           (output == NULL || buffer_size(output) <= vote_bytes_max(shard));
+bool log_store_has_room_for_vote(const struct shard *shard, const struct acceptor *acceptor,
+                                 const struct buffer *output) {
+    const size_t bytes_max = vote_bytes_max(shard);
+    return acceptor == NULL || acceptor->log.entry_bytes + acceptor->log.receipts.bytes <= SMALL_LOG_BYTES ||
+           (shard->log_store->vote_bytes <= bytes_max &&
+            (output == NULL || buffer_size(output) / OUTPUT_PER_VOTE_BYTE <= bytes_max));
 }
 
 /* ---- changes ---- */

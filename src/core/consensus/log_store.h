@@ -63,8 +63,10 @@ bool log_store_needs_sync(const struct shard *shard);
 enum storage_status log_store_flush(struct shard *shard, uint64_t token, size_t *ret_bytes);
 /* Writes the vote record now, with an fsync. It answers likewise. */
 enum storage_status log_store_write_vote(struct shard *shard, struct acceptor *acceptor, uint64_t token);
-/* Each vote copies its log, and nothing has claimed room for that. A shard therefore casts no further vote while so
- * many of these copies wait for the disk, or for the connection with that output, which may be NULL. */
-bool log_store_has_room_for_vote(const struct shard *shard, const struct buffer *output);
+/* Each vote copies its log, and nothing has claimed room for that. A shard therefore casts no vote with a large log
+ * while so many of these copies wait for the disk, or for the connection with that output. Both pointers may be NULL.
+ */
+bool log_store_has_room_for_vote(const struct shard *shard, const struct acceptor *acceptor,
+                                 const struct buffer *output);
 
 #endif
