@@ -23,8 +23,8 @@ systems: Any = untyped_systems
 SIZES = (10, 10000)
 VALUE = "v" * 100
 
-# Commands that are separated by ";" share a round trip, and together leave the size of their key as it was. In a command,
-# "%" is a number that changes each time, "#" is one below the size, and "*WORD" is that word with each number below it.
+# Commands that are separated by ";" share a round trip, and together leave the size of their key as it was. "%" is a
+# number that changes each time, "#" is a number below the size, and "*WORD" is that word with each such number.
 READS = {
     "Strings": ["GET string", "GETRANGE string 10 60", "STRLEN string", "MGET *key"],
     "Bitmaps": ["GETBIT string #", "BITCOUNT string", "BITPOS string 1", "BITFIELD_RO string GET u8 #"],
@@ -53,7 +53,7 @@ WRITES = {
     "Lists": ["LPUSH list % ; RPOP list", "LSET list # %", "LMOVE list list LEFT RIGHT",
               "RPUSH list new ; LREM list 0 new", "LPUSH list % ; LTRIM list 1 -1"],
     "Streams": ["XADD stream MAXLEN ~ 10000 %-1 field value",
-                "XADD stream %-2 field value ; XREADGROUP GROUP group c COUNT 1 STREAMS stream > ; XACK stream group %-2"],
+                "XADD stream %-2 f v ; XREADGROUP GROUP group c COUNT 1 STREAMS stream > ; XACK stream group %-2"],
     "Geo": ["GEOADD geo 10.% 50 m#"],
     "HyperLogLogs": ["PFADD hll %", "PFMERGE hll2 hll"],
     "Keys": ["EXPIRE hash 9000%", "COPY hash other REPLACE", "RENAME zset other ; RENAME other zset",
