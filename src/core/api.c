@@ -2,10 +2,10 @@
 #include "core/api.h"
 
 #include "consensus/expiry_time.h"
-#include "consensus/terms.h"
 #include "coordinator/coordinator.h"
 #include "expiry/expiry_announcer.h"
 #include "coordinator/regions/region_choice.h"
+#include "members/preferred_leader.h"
 #include "routing/router.h"
 #include "links/addresses.h"
 #include "links/member_space.h"
@@ -167,8 +167,7 @@ uint64_t core_deletion_room(const struct shard *shard, struct view key) {
     const struct partition partition = ring_partition_of_key(shard->ring, key);
     const uint64_t of_majority = member_space_deletion_room(shard, partition);
     const uint64_t own = disk_space_for_deletions(&shard->load.disk);
-    return own < of_majority && (leader_serves(shard, partition) || core_coordinates(shard, partition)) ? own
-                                                                                                        : of_majority;
+    return own < of_majority && core_should_lead(shard, partition) ? own : of_majority;
 }
 
 /* The first shard may have chosen a new member that this shard has not heard of yet. */
@@ -185,6 +184,17 @@ bool core_find_coordinator(const struct shard *shard, struct partition partition
 
 bool core_coordinates(const struct shard *shard, struct partition partition) {
     return lanes_is_primary(shard, partition);
+}
+
+bool core_find_leader(const struct shard *shard, struct partition partition, struct member_index *ret_member) {
+    *ret_member = preferred_leader_member(shard, partition, 0);
+    return preferred_leader_claims(shard, *ret_member) || core_find_coordinator(shard, partition, ret_member);
+}
+
+bool core_should_lead(const struct shard *shard, struct partition partition) {
+    const struct member_index first = preferred_leader_member(shard, partition, 0);
+    return preferred_leader_claims(shard, first) ? member_index_equal(first, shard->self)
+                                                 : core_coordinates(shard, partition);
 }
 
 bool core_is_shard_of(const struct shard *shard, struct partition partition) {

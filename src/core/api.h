@@ -434,6 +434,9 @@ struct entry_node core_entry_node(const struct shard *shard);
 /* Finds the partition's first reachable replica, and returns false if there is none. */
 bool core_find_coordinator(const struct shard *shard, struct partition partition, struct member_index *ret_member);
 bool core_coordinates(const struct shard *shard, struct partition partition);
+/* Like these two, for the replica that should lead. That is another one while most clients use it. */
+bool core_find_leader(const struct shard *shard, struct partition partition, struct member_index *ret_member);
+bool core_should_lead(const struct shard *shard, struct partition partition);
 /* Whether this shard, and not another of its node, handles the partition. */
 bool core_is_shard_of(const struct shard *shard, struct partition partition);
 /* When the internal keys last lost a majority of their replicas in their home region, or 0. Each key may then have gone

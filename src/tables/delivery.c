@@ -220,7 +220,8 @@ void delivery_take_call(struct tables *tables, const struct core_caller *caller,
 
 void delivery_note_change(struct tables *tables, struct view key) {
     struct known_bucket *known = tables->deliveries.known.size > 0 ? find_known(&tables->deliveries, key) : NULL;
-    if (known != NULL && sweep_covers(tables->scheduler.core, key)) {
+    const struct shard *core = tables->scheduler.core;
+    if (known != NULL && core_should_lead(core, ring_partition_of_key(core_cluster(core).ring, key))) {
         want_pass(known);
         core_await_turn_end(tables->scheduler.core);
     }

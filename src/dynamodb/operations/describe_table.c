@@ -50,7 +50,7 @@ static void write_bucket(struct api_call *call, const struct table *table, const
     json_number(output, VIEW("Items"), size->items);
     json_number(output, VIEW("Bytes"), size->bytes);
     if (!catalogue_is_elsewhere(core, region_of_name(table->name)) &&
-        core_find_coordinator(core, ring_partition_of_key(core_cluster(core).ring, size->key), &leader)) {
+        core_find_leader(core, ring_partition_of_key(core_cluster(core).ring, size->key), &leader)) {
         json_text(output, VIEW("Leader"), view_of_string(core_member(core, leader).client_address));
     }
     if (splits || (index->kind == INDEX_PRIMARY && table->rebuilt_in > table->finished_version)) {
