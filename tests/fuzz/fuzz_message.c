@@ -38,6 +38,9 @@
 #include "wire/transactions/script_report.h"
 #include "wire/operations/share_message.h"
 #include "wire/operations/wait_message.h"
+#include "wire/operations/waits_message.h"
+#include "wire/log/lease_message.h"
+#include "wire/members/requests_message.h"
 #include "wire/members/table_message.h"
 #include "wire/events/tracking_message.h"
 #include "wire/links/tunnel_message.h"
@@ -443,6 +446,18 @@ static void check_handshake(struct view body) {
     ENSURE(!proof_is_valid(&(struct token_secrets){.has_previous = true}, PROOF_OF_DIALER, body, body, body));
 }
 
+/* The messages about who leads. Their decoders get the same bytes. */
+static void check_leadership(struct view body) {
+    struct reader reader = reader_of(body);
+    (void)message_decode_lease(body, &(struct message_lease){0});
+    (void)message_decode_requests(body, &(struct request_counts){0});
+    (void)message_decode_claim(body, &(struct message_claim){0});
+    (void)read_sized(&reader);
+    for (struct handed_wait wait; handed_wait_read(&reader, &wait);) {
+        ENSURE(wait.state <= HANDED_WOKEN);
+    }
+}
+
 static void check_request(uint8_t kind, struct view body) {
     struct message_ping ping;
     struct message_put put;
@@ -649,6 +664,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         (void)message_decode_abandoned(body, &(uint64_t){0});
     } else if (kind == MESSAGE_DEMAND) {
         check_demand(body);
+    } else if (kind == MESSAGE_LEASE_REQUEST || kind == MESSAGE_REQUESTS || kind == MESSAGE_WAITS) {
+        check_leadership(body);
     } else if (kind == MESSAGE_PARCEL) {
         check_parcel(body);
     } else if (kind == MESSAGE_MEASURE) {
