@@ -32,7 +32,7 @@
  * - Before the first try, for a turn in the run queue: five seconds, or one deadline if that is longer. A pipeline
  *   waits without a limit (base/run_queue.h).
  * - For memory, before the first try or after a result has proved too large: 30 deadlines for each such wait
- *   (front/scheduling/reservations.h), or five for a table's task (tables/task.h). The request then begins anew.
+ *   (front/scheduling/reservations.h), or five for a table's task (tables/task.h). The request then starts again.
  * - For the answer of another shard of the same node: deadline_mail_ms(), which is 24 deadlines. */
 #ifndef GRAMME_CORE_SHARED_DEADLINE_H
 #define GRAMME_CORE_SHARED_DEADLINE_H
