@@ -422,9 +422,13 @@ static enum leaf_status make_birth(struct leaf_port *port, struct survey *survey
     return changes->count == 0 ? LEAF_DONE : leaf_submit_and_wait(port, changes, DURABILITY_SYNC);
 }
 
-static bool hint_visit(void *self, struct view key, struct view value) {
+/* The logs follow the hints. They stay for their shards to salvage (consensus/merging.h). */
+static bool hint_visit(void *self, struct view key, struct view) {
     struct leaf_batch *batch = self;
-    (void)value;
+    struct partition partition;
+    if (object_place_read(key, &partition, &(uint64_t){0}, &(struct view){0}) && storage_holds_votes(partition)) {
+        return false;
+    }
     leaf_batch_delete(batch, LEAF_HINTS, key);
     return buffer_size(&batch->entries) < HINTS_BATCH_BYTES;
 }

@@ -2,6 +2,8 @@
  * log (log.h). All of them are read after a start, and stay in memory. log_store.h stores them.
  *
  *     UNUSED --this shard holds the partition--> WANTED --> LOADING --> READY --it has handed it off--> UNUSED
+ *                                                              |          ^
+ *                                                              +--> SALVAGING    only with older data (merging.h)
  *
  * Invariants:
  * - The promise and the log only grow. A replica that loses either is catching up, so its vote does not count until it
@@ -15,7 +17,7 @@
 #include "shared/origin.h"
 #include "wire/log/append_message.h"
 
-enum acceptor_state { ACCEPTOR_UNUSED, ACCEPTOR_WANTED, ACCEPTOR_LOADING, ACCEPTOR_READY };
+enum acceptor_state { ACCEPTOR_UNUSED, ACCEPTOR_WANTED, ACCEPTOR_LOADING, ACCEPTOR_SALVAGING, ACCEPTOR_READY };
 
 /* What the leader of the log's term has last sent, and what it may be told (follower.h). */
 struct following {
@@ -72,7 +74,7 @@ struct acceptors {
     bool has_merged;                /* since the last tick */
     bool has_failed_merges;         /* since the last tick */
     uint32_t wanted;
-    uint32_t loading;
+    uint32_t loading; /* or salvaging */
     struct wall_time latest_time; /* no log has a later one; see expiry_time_tick() */
     struct instant checks_times_at;
     struct instant adopted_at; /* when the ring last changed */

@@ -1,6 +1,7 @@
 #include "consensus/log_store.h"
 
 #include "base/numbers.h"
+#include "consensus/merging.h"
 #include "replica/label.h"
 #include "replica/replica.h"
 #include "shared/shard_state.h"
@@ -317,12 +318,16 @@ static bool take_record(struct shard *shard, struct acceptor *acceptor, struct v
     return is_whole;
 }
 
+static bool counts_as_loading(enum acceptor_state state) {
+    return state == ACCEPTOR_LOADING || state == ACCEPTOR_SALVAGING;
+}
+
 static void set_state(struct acceptors *acceptors, struct acceptor *acceptor, enum acceptor_state state) {
     acceptors->wanted -= acceptor->state == ACCEPTOR_WANTED ? 1 : 0;
-    acceptors->loading -= acceptor->state == ACCEPTOR_LOADING ? 1 : 0;
+    acceptors->loading -= counts_as_loading(acceptor->state) ? 1 : 0;
     acceptor->state = state;
     acceptors->wanted += state == ACCEPTOR_WANTED ? 1 : 0;
-    acceptors->loading += state == ACCEPTOR_LOADING ? 1 : 0;
+    acceptors->loading += counts_as_loading(state) ? 1 : 0;
 }
 
 static parked_handler on_read;
@@ -345,6 +350,11 @@ static void load(struct shard *shard, struct acceptor *acceptor) {
               status == STORAGE_PENDING ? ACCEPTOR_LOADING
               : status == STORAGE_ERROR ? ACCEPTOR_WANTED
                                         : ACCEPTOR_READY);
+    const bool has_older_data = shard->options.is_refilling && shard->options.refill_cause == REFILL_OLDER_DATA;
+    if (acceptor->state == ACCEPTOR_READY && has_older_data && status == STORAGE_FOUND) {
+        set_state(shard->acceptors, acceptor, ACCEPTOR_SALVAGING);
+        merging_continue_later(shard, acceptor);
+    }
 }
 
 static void load_some(struct shard *shard) {
@@ -366,6 +376,17 @@ static void on_read(struct shard *shard, const struct parked *parked) {
     if (acceptor->state == ACCEPTOR_READY && shard->acceptors->loading == 0) {
         load_some(shard);
     }
+}
+
+void log_store_end_salvage(struct shard *shard, struct acceptor *acceptor) {
+    ENSURE(acceptor->state == ACCEPTOR_SALVAGING);
+    acceptor_replace_log(shard, acceptor, &(struct log_image){0});
+    acceptor->promise = (struct term){0};
+    acceptor->following = (struct following){0};
+    acceptor->stored.loaded_index = 0;
+    log_store_add_whole(shard, acceptor);
+    set_state(shard->acceptors, acceptor, ACCEPTOR_READY);
+    load_some(shard);
 }
 
 /* ---- the shard ---- */

@@ -69,4 +69,7 @@ enum storage_status log_store_write_vote(struct shard *shard, struct acceptor *a
 bool log_store_has_room_for_vote(const struct shard *shard, const struct acceptor *acceptor,
                                  const struct buffer *output);
 
+/* Forgets the salvaged log and the promise, whose terms could outrank those that the partition has had since. */
+void log_store_end_salvage(struct shard *shard, struct acceptor *acceptor);
+
 #endif

@@ -273,7 +273,11 @@ static void wake_lingering_logs(struct shard *shard,
         struct acceptor *acceptor = &acceptors->of[partitions[i].value];
         if (acceptor->lingers_from.ns <= shard_now(shard).ns) {
             acceptor_note_activity(shard, acceptor);
-            wake_leader(shard, acceptor->partition);
+            if (acceptor->state == ACCEPTOR_SALVAGING) {
+                merging_continue_later(shard, acceptor);
+            } else {
+                wake_leader(shard, acceptor->partition);
+            }
         } else {
             acceptors->first_lingering.ns = min_u64(acceptors->first_lingering.ns, acceptor->lingers_from.ns);
         }

@@ -3,12 +3,14 @@
 #include "base/numbers.h"
 #include "consensus/log_store.h"
 #include "consensus/terms.h"
+#include "replica/label.h"
 #include "replica/replica_answers.h"
 #include "replica/sync/missed_writes.h"
 #include "shared/shard_state.h"
 
 /* More writes of one entry at a time would keep other clients waiting. */
 enum { MERGE_WINDOW = 256 };
+enum { SALVAGE_MS_MAX = 30000 };
 
 void merging_continue_later(struct shard *shard, struct acceptor *acceptor) {
     if (!list_node_linked(&acceptor->mergeable)) {
@@ -99,6 +101,25 @@ static void begin_writes(struct shard *shard, struct acceptor *acceptor, struct 
     }
 }
 
+/* A write that keeps failing, or waits for a catch-up, must not keep the replica from its partition for ever. */
+static void salvage(struct shard *shard, struct acceptor *acceptor) {
+    bool is_done = true;
+    acceptor->following.placement_mark = ring_placement_mark(shard->ring, acceptor->partition);
+    acceptor->following.epoch = shard->label->now;
+    acceptor->is_merging = true;
+    for (struct log_entry *entry = NULL; (entry = partition_log_next(&acceptor->log, entry)) != NULL;) {
+        begin_writes(shard, acceptor, entry, false);
+        is_done = is_done && (log_entry_is_merged(entry) || shard_has_elapsed(shard, entry->since, SALVAGE_MS_MAX));
+        if (!has_begun_all(entry)) {
+            break;
+        }
+    }
+    acceptor->is_merging = false;
+    if (is_done) {
+        log_store_end_salvage(shard, acceptor);
+    }
+}
+
 /* A leader that serves has locked the keys of its entries, so no two of them have the same key. */
 void merging_advance(struct shard *shard, struct acceptor *acceptor) {
     const struct leader *leader = leader_find(shard, acceptor->partition);
@@ -106,6 +127,10 @@ void merging_advance(struct shard *shard, struct acceptor *acceptor) {
     const bool is_in_order = !leads || leader->role < LEADER_SERVES;
     if (acceptor->is_merging) {
         merging_continue_later(shard, acceptor);
+        return;
+    }
+    if (acceptor->state == ACCEPTOR_SALVAGING) {
+        salvage(shard, acceptor);
         return;
     }
     if (!leads && acceptor->following.source.lane == NULL) {
@@ -158,7 +183,7 @@ bool merging_drop_retired(struct shard *shard, struct acceptor *acceptor) {
 
 bool merging_retry(struct shard *shard, struct acceptor *acceptor) {
     bool is_overdue = false;
-    LIST_FOR_EACH (struct log_entry, entry, link, &acceptor->log.entries) {
+    for (struct log_entry *entry = NULL; (entry = partition_log_next(&acceptor->log, entry)) != NULL;) {
         if (entry->merge.has_failed && entry->merge.running == 0 && has_begun_all(entry)) {
             entry->due =
                 entry->due.ns != 0 ? entry->due : instant_after_ms(shard_now(shard), shard->options.deadline_ms);

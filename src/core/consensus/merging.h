@@ -4,8 +4,12 @@
  * A leader merges through its host, which answers the client. A follower takes each write like a PUT, and so may refuse
  * it for lack of space, or leave it to a catch-up. Either tries a failed entry again at each tick.
  *
+ * A replica with older data cannot keep its logs, because the partition may have gone on without them after losing its
+ * majority. They may have the only copies of acknowledged writes, so it first *salvages* them: it merges all entries,
+ * also prepared ones, without knowing which were committed. It takes part in no term until then.
+ *
  * Invariants:
- * - No store gets a write before its entry is committed, or its transaction is.
+ * - Apart from that, no store gets a write before its entry is committed, or its transaction is.
  * - The writes of one key begin in the order of the log. */
 #ifndef GRAMME_CORE_CONSENSUS_MERGING_H
 #define GRAMME_CORE_CONSENSUS_MERGING_H

@@ -81,7 +81,7 @@ static bool has_unmerged_past(const struct acceptor *acceptor) {
             return true;
         }
     }
-    return acceptor->state == ACCEPTOR_WANTED || acceptor->state == ACCEPTOR_LOADING;
+    return acceptor->state != ACCEPTOR_UNUSED && acceptor->state != ACCEPTOR_READY;
 }
 
 bool open_log_is_recovering(const struct shard *shard, struct partition partition) {
