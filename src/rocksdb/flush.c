@@ -21,7 +21,6 @@
 extern int mallctl(const char *name, void *old, size_t *old_size, void *new, size_t new_size) __attribute__((weak));
 
 enum {
-    BATCH_BYTES_MOST = 4 * 1024 * 1024,
     YOUNG_TABLES_MOST = 24,
     PROBE_MS = 1000,
 };
@@ -74,13 +73,6 @@ static bool large_values_fit(struct rocksdb_leaf *leaf, const struct sorted_list
     return bytes == 0 || room_is_available(leaf->path, bytes + ROOM_MARGIN_BYTES);
 }
 
-static char *write_batch(struct rocksdb_leaf *leaf, rocksdb_writebatch_t *batch) {
-    char *error = NULL;
-    rocksdb_write(leaf->database, leaf->write_unlogged, batch, &error);
-    rocksdb_writebatch_clear(batch);
-    return error;
-}
-
 char *flush_and_unlock_memtable(struct rocksdb_leaf *leaf, enum leaf_family family, char *error) {
     error = note_database_error(leaf, error);
     error =
@@ -89,48 +81,37 @@ char *flush_and_unlock_memtable(struct rocksdb_leaf *leaf, enum leaf_family fami
     return error;
 }
 
-/* Writes the last batch unless there is an error already, flushes the memtable and unlocks it. */
-static char *finish_memtable(struct rocksdb_leaf *leaf, enum leaf_family family, rocksdb_writebatch_t *batch,
-                             char *error) {
-    return flush_and_unlock_memtable(leaf, family, error == NULL ? write_batch(leaf, batch) : error);
-}
-
 char *flush_write_batch(struct rocksdb_leaf *leaf, enum leaf_family family, rocksdb_writebatch_t *batch) {
     pthread_mutex_lock(&leaf->memtable_mutex);
-    return finish_memtable(leaf, family, batch, note_database_error(leaf, NULL));
+    char *error = note_database_error(leaf, NULL);
+    if (error == NULL) {
+        rocksdb_write(leaf->database, leaf->write_unlogged, batch, &error);
+        rocksdb_writebatch_clear(batch);
+    }
+    return flush_and_unlock_memtable(leaf, family, error);
 }
 
-/* The journal is their log until RocksDB's memory is in files, which this waits for. */
+/* The journal is their log until RocksDB's memory is in files, which this waits for. Each value is put by itself,
+ * because a batch would copy them again whenever it grows. */
 static char *flush_large(struct rocksdb_leaf *leaf, enum leaf_family family, const struct sorted_list *list) {
     if (atomic_load(&leaf->must_reopen) || !large_values_fit(leaf, list)) {
         return no_space();
     }
-    rocksdb_writebatch_t *batch = rocksdb_writebatch_create();
     char *error = NULL;
-    size_t bytes = 0;
     bool has_any = false;
     for (uint32_t i = 0; error == NULL && i < list->count; i++) {
         struct leaf_entry entry = next_entry(list, i);
         if (entry.value.size < LARGE_VALUE_BYTES) {
             continue;
         }
-        rocksdb_writebatch_put_cf(batch, leaf->families[family], text_of(entry.key), entry.key.size,
-                                  text_of(entry.value), entry.value.size);
         if (!has_any) {
             pthread_mutex_lock(&leaf->memtable_mutex);
         }
         has_any = true;
-        bytes += entry.value.size;
-        if (bytes >= BATCH_BYTES_MOST) {
-            error = write_batch(leaf, batch);
-            rocksdb_writebatch_destroy(batch); /* it would keep its memory while the memtable is flushed */
-            batch = rocksdb_writebatch_create();
-            bytes = 0;
-        }
+        rocksdb_put_cf(leaf->database, leaf->write_unlogged, leaf->families[family], text_of(entry.key), entry.key.size,
+                       text_of(entry.value), entry.value.size, &error);
     }
-    error = has_any ? finish_memtable(leaf, family, batch, error) : NULL;
-    rocksdb_writebatch_destroy(batch);
-    return error;
+    return has_any ? flush_and_unlock_memtable(leaf, family, error) : NULL;
 }
 
 /* ---- the rest ---- */
