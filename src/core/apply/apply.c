@@ -87,15 +87,35 @@ static struct object with_frozen_expiries(const struct object *object, const str
     return copy;
 }
 
-/* The client's node builds the reply later, and by its own clock. It must still see the old value that the write saw,
+static struct object without_string_bytes(struct object object, struct arena *arena) {
+    struct value *values = ARENA_ARRAY(arena, struct value, object.value_count);
+    for (uint32_t i = 0; i < object.value_count; i++) {
+        values[i] = object.values[i];
+        if (values[i].type == VALUE_STRING) {
+            values[i].format = VALUE_FORMAT;
+            values[i].bytes = (struct view){0};
+        }
+    }
+    object.values = values;
+    return object;
+}
+
+/* A result is copied into the log of every replica, so it has only what the reply needs. PERSIST needs the expiry time.
+ *
+ * The client's node builds the reply later, and by its own clock. It must still see the old value that the write saw,
  * or an INCR from 7 to 8 could reply 1. */
 static struct result write_result(enum outcome outcome, const struct object *object, const struct operation *operation,
                                   const struct apply_env *env) {
+    const bool returns_old = has(operation, OPERATION_RETURN_OLD);
     const bool is_persist = operation->kind == OPERATION_EXPIRE && operation->expires_at_ms == 0;
-    if (!(is_persist || has(operation, OPERATION_RETURN_OLD)) || !has_expiries(object)) {
+    if (!(returns_old || is_persist) || object_is_absent(object)) {
+        return (struct result){.outcome = outcome};
+    }
+    if (returns_old && !has_expiries(object)) {
         return object_result(outcome, object, env);
     }
-    const struct object old = with_frozen_expiries(object, env);
+    struct object old = with_frozen_expiries(object, env);
+    old = returns_old ? old : without_string_bytes(old, env->arena);
     object_encode(env->reply, &old);
     return (struct result){.outcome = outcome, .object = buffer_view(env->reply)};
 }
@@ -276,15 +296,6 @@ static void append_bit_history(const struct object *object, const struct operati
     *computed = whole;
 }
 
-/* The reply of a plain SET does not depend on the old value. A large one would be copied into the receipt, and all the
- * way to the client's node. */
-static bool omits_old_value(const struct operation *operation, const struct apply_env *env) {
-    enum { SMALL_OBJECT_BYTES_MAX = 2048 };
-    enum { USES_OLD = OPERATION_IF_ABSENT | OPERATION_IF_PRESENT | OPERATION_RETURN_OLD | OPERATION_TOMBSTONE };
-    return env->encoded.size > SMALL_OBJECT_BYTES_MAX && operation->kind == OPERATION_PUT &&
-           (operation->flags & (USES_OLD | OPERATION_PLAIN)) == OPERATION_PLAIN;
-}
-
 static struct result evaluate_put(const struct object *object, const struct operation *operation,
                                   const struct value *shown, const struct apply_env *env, struct effect *effect) {
     struct view bytes = operation->value;
@@ -306,6 +317,7 @@ static struct result evaluate_put(const struct object *object, const struct oper
     } else if (operation->kind == OPERATION_SPLICE) {
         effect->computed = splice(operation, shown == NULL ? (struct view){0} : shown->bytes, env->blobs);
         bytes = blob_view(&effect->computed);
+        resp_write_integer(env->reply, (int64_t)bytes.size);
     }
     const bool has_history = needs_bit_history(operation);
     if (has_history) {
@@ -317,10 +329,7 @@ static struct result evaluate_put(const struct object *object, const struct oper
     effect->value.format = has_history ? VALUE_FORMAT_EXTENDED : VALUE_FORMAT;
     effect->past = past_of(operation, object, env);
     effect->replaces_all = replaces_all(operation, env);
-    if (omits_old_value(operation, env)) {
-        return (struct result){.outcome = OUTCOME_DONE};
-    }
-    return operation->kind == OPERATION_EDIT ? replied(env) : write_result(OUTCOME_DONE, object, operation, env);
+    return operation->kind != OPERATION_PUT ? replied(env) : write_result(OUTCOME_DONE, object, operation, env);
 }
 
 #define OUTDATED_CONTEXT                                                                                               \

@@ -74,7 +74,7 @@ struct acceptors {
     bool has_merged;                /* since the last tick */
     bool has_failed_merges;         /* since the last tick */
     uint32_t wanted;
-    uint32_t loading; /* or salvaging */
+    uint32_t loading;             /* or salvaging */
     struct wall_time latest_time; /* no log has a later one; see expiry_time_tick() */
     struct instant checks_times_at;
     struct instant adopted_at; /* when the ring last changed */

@@ -364,26 +364,7 @@ void run_incrbyfloat(struct call *call) {
 
 /* ---- parts of a value ---- */
 
-/* Of bytes written into it; `option` is where they end, or of APPEND how many they are. */
-static void finish_splice(struct answer *answer, bool is_append) {
-    const struct value *before;
-    if (answer_is_good(answer) && answer_string(answer, &before)) {
-        size_t size = before == NULL ? 0 : before->bytes.size;
-        size_t end = answer->pending->option + (is_append ? size : 0);
-        resp_write_integer(answer->reply, (int64_t)(end > size ? end : size));
-    }
-}
-
-static void finish_append(struct answer *answer) {
-    finish_splice(answer, true);
-}
-
-static void finish_setrange(struct answer *answer) {
-    finish_splice(answer, false);
-}
-
-static const struct pending_kind append_kind = {.finish = finish_append};
-static const struct pending_kind setrange_kind = {.finish = finish_setrange};
+static const struct pending_kind splice_kind = {.finish = finish_with_reply};
 
 enum { SPLICE_FLAGS = OPERATION_RETURN_OLD | OPERATION_KEEP_EXPIRY };
 
@@ -395,7 +376,7 @@ void run_append(struct call *call) {
         .value = call->arguments[2],
         .splice.offset = OPERATION_AT_END,
     };
-    call_submit(call, &append_kind, (uint32_t)operation.value.size, &operation);
+    call_submit(call, &splice_kind, 0, &operation);
 }
 
 void run_setrange(struct call *call) {
@@ -413,7 +394,7 @@ void run_setrange(struct call *call) {
         refuse_of_string(call, TOO_LONG);
     } else {
         operation.splice.offset = (uint32_t)offset;
-        call_submit(call, &setrange_kind, (uint32_t)((size_t)offset + operation.value.size), &operation);
+        call_submit(call, &splice_kind, 0, &operation);
     }
 }
 

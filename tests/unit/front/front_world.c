@@ -126,6 +126,12 @@ static void do_splice(struct world *world, struct world_entry *entry, const stru
     whole.kind = OPERATION_PUT;
     whole.flags = operation->flags | OPERATION_PLAIN;
     do_put(world, entry, &whole, result);
+    if (result->outcome == OUTCOME_DONE) {
+        struct buffer reply = {0};
+        resp_write_integer(&reply, (int64_t)size);
+        result->object = arena_copy(&world->arena, buffer_view(&reply));
+        buffer_release(&reply);
+    }
 }
 
 static void do_add(struct world *world, struct world_entry *entry, const struct operation *operation,
