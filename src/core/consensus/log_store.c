@@ -8,7 +8,7 @@
 #include "upgrade/old_votes.h"
 #include "wire/log/vote_record.h"
 
-enum { LOADS_MAX = 64, KEPT_BUFFER_BYTES = 256 * 1024 };
+enum { LOADS_MAX = 64, KEPT_BUFFER_BYTES = 256 * 1024, LARGE_RECORD_BYTES = 2048 };
 /* A vote with a small log needs no room. A connection also carries the writes that have claimed room, which may be four
  * times as much as the votes. */
 enum { SMALL_LOG_BYTES = 2048, OUTPUT_PER_VOTE_BYTE = 5 };
@@ -168,7 +168,8 @@ bool log_store_needs_sync(const struct shard *shard) {
 
 /* ---- log records ---- */
 
-/* Any slot that the last period has not used would stay on the disk for ever. */
+/* Any slot that the last period has not used would stay on the disk for ever. The others will be overwritten, but a
+ * flush of the WAL may come first, so large records are cheaper to delete. */
 static void checkpoint(struct shard *shard) {
     struct log_store *store = shard->log_store;
     struct storage *storage = &shard->options.storage;
@@ -183,7 +184,8 @@ static void checkpoint(struct shard *shard) {
     LIST_FOR_EACH (const struct acceptor, acceptor, open, &shard->acceptors->open) {
         shard->acceptors->oldest_epoch = min_u64(shard->acceptors->oldest_epoch, acceptor->stored.oldest_epoch);
     }
-    const uint32_t kept_slots = load_disk_is_full(&shard->load) ? 0 : store->next_slot;
+    const bool are_large = store->bytes >= (size_t)store->next_slot * LARGE_RECORD_BYTES;
+    const uint32_t kept_slots = are_large || load_disk_is_full(&shard->load) ? 0 : store->next_slot;
     while (store->stored_slots > kept_slots &&
            storage->remove(storage->self, STORAGE_HINTS, storage_votes_of((struct partition){0}),
                            log_record_key(shard->options.shard_index, store->stored_slots - 1, &key), DURABILITY_NONE,
