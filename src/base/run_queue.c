@@ -303,7 +303,7 @@ uint64_t flow_batch_max_ns(const struct flow *flow) {
     }
     const struct instant rival_at = queue->last_to_ask == flow ? queue->rival_asked_at : queue->last_asked_at;
     const bool has_rivals = rival_at.ns != 0 && queue->now->ns < instant_after_ms(rival_at, QUIET_MS).ns;
-    return has_rivals || run_queue_is_full(queue) ? queue->window.size_ns : UINT64_MAX;
+    return has_rivals || run_queue_is_full(queue) ? queue->window.size_ns / RUN_COMMANDS_MIN : UINT64_MAX;
 }
 
 void flow_note_batch_cut(struct flow *flow) {

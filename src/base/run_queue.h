@@ -147,7 +147,7 @@ void flow_abandon(struct flow *flow, bool only_reads);
 void flow_revise_cost(struct flow *flow, uint64_t usual_ns);
 
 /* The most work that the flow should begin as one operation. Nothing passes such a batch in the queues of other shards,
- * so it must fit into the window unless the flow is this shard's only client. */
+ * so RUN_COMMANDS_MIN of them must fit into the window, unless the flow is this shard's only client. */
 uint64_t flow_batch_max_ns(const struct flow *flow);
 /* A batch was cut short for that reason. The window then grows if the shards have time, as when flows wait for it. */
 void flow_note_batch_cut(struct flow *flow);

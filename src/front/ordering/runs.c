@@ -214,6 +214,8 @@ bool run_begin(struct call *call) {
     struct pending *pending = pending_begin(call->front, session, &run_kind, 1);
     pending->command = NULL; /* the transaction counts its commands */
     call->front->statistics.runs++;
+    /* A new connection has no earlier result from which the window could tell what the locks cost. */
+    session->result_cost_ns = max_u64(session->result_cost_ns, candidates.weight * COST_LOCK_NS);
     run_submit(call->front, pending, &survey, call->turn, (struct instant){0});
     buffer_release(&survey.entries);
     return true;

@@ -399,7 +399,7 @@ static void a_batch_is_unlimited_only_for_a_shards_only_client(void **state) {
     struct client *quiet = add_clients(1, "app", LIGHT_NS, 0);
     quiet->think_ns = NS_PER_S;
     pass_ms(50);
-    assert_true(flow_batch_max_ns(&bulk->flow) == WINDOW_FIRST_NS);
+    assert_true(flow_batch_max_ns(&bulk->flow) == WINDOW_FIRST_NS / RUN_COMMANDS_MIN);
     pass_ms(100);
     assert_true(flow_batch_max_ns(&bulk->flow) == UINT64_MAX);
 }
@@ -409,12 +409,12 @@ static void batches_that_are_cut_widen_the_window_while_the_shards_have_time(voi
     model.disk_ns = NS_PER_MS;
     struct client *clients = add_clients(2, "app", 10 * LIGHT_NS, 0);
     pass_ms(200);
-    assert_true(flow_batch_max_ns(&clients->flow) == WINDOW_FIRST_NS);
+    assert_true(flow_batch_max_ns(&clients->flow) == WINDOW_FIRST_NS / RUN_COMMANDS_MIN);
     for (int turn = 0; turn < 20; turn++) {
         flow_note_batch_cut(&clients->flow);
         pass_ms(10);
     }
-    assert_in_range(flow_batch_max_ns(&clients->flow), 8 * WINDOW_FIRST_NS, 100 * WINDOW_FIRST_NS);
+    assert_in_range(RUN_COMMANDS_MIN * flow_batch_max_ns(&clients->flow), 8 * WINDOW_FIRST_NS, 100 * WINDOW_FIRST_NS);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
