@@ -294,8 +294,8 @@ struct result {
     /* Only in a cluster with regions (coordinator/regions/no_ops.h): */
     struct key_filter no_ops;
     uint64_t sole_holders; /* the nodes that may have the only copy of what was read, by sole_holder_bit() */
-    struct view object;    /* encoded. LIST: the answer. READ: merged; PERSIST or RETURN_OLD: the object before. Empty:
-                              absent. EDIT: what it tells. SPLICE: the reply */
+    struct view object;    /* encoded. LIST: the answer. READ: merged; RETURN_OLD: the object before. Empty: absent.
+                              EDIT: what it tells. SPLICE, and a PERSIST that is DONE: the reply */
     struct view context;   /* PUT without PLAIN: the encoded context to give the client */
     /* An error. Of a slow operation that was DONE or UNCHANGED: where its time went
      * (coordinator/quorums/participants.h). */

@@ -87,35 +87,19 @@ static struct object with_frozen_expiries(const struct object *object, const str
     return copy;
 }
 
-static struct object without_string_bytes(struct object object, struct arena *arena) {
-    struct value *values = ARENA_ARRAY(arena, struct value, object.value_count);
-    for (uint32_t i = 0; i < object.value_count; i++) {
-        values[i] = object.values[i];
-        if (values[i].type == VALUE_STRING) {
-            values[i].format = VALUE_FORMAT;
-            values[i].bytes = (struct view){0};
-        }
-    }
-    object.values = values;
-    return object;
-}
-
-/* A result is copied into the log of every replica, so it has only what the reply needs. PERSIST needs the expiry time.
+/* A result is copied into the log of every replica, so it has the old object only if the reply needs that.
  *
  * The client's node builds the reply later, and by its own clock. It must still see the old value that the write saw,
  * or an INCR from 7 to 8 could reply 1. */
 static struct result write_result(enum outcome outcome, const struct object *object, const struct operation *operation,
                                   const struct apply_env *env) {
-    const bool returns_old = has(operation, OPERATION_RETURN_OLD);
-    const bool is_persist = operation->kind == OPERATION_EXPIRE && operation->expires_at_ms == 0;
-    if (!(returns_old || is_persist) || object_is_absent(object)) {
+    if (!has(operation, OPERATION_RETURN_OLD)) {
         return (struct result){.outcome = outcome};
     }
-    if (returns_old && !has_expiries(object)) {
+    if (!has_expiries(object)) {
         return object_result(outcome, object, env);
     }
-    struct object old = with_frozen_expiries(object, env);
-    old = returns_old ? old : without_string_bytes(old, env->arena);
+    const struct object old = with_frozen_expiries(object, env);
     object_encode(env->reply, &old);
     return (struct result){.outcome = outcome, .object = buffer_view(env->reply)};
 }
@@ -362,6 +346,10 @@ static struct result evaluate_write(const struct object *object, const struct op
     if (operation->kind == OPERATION_EXPIRE) {
         effect->kind = EFFECT_EXPIRY;
         effect->expires_at.ms = operation->expires_at_ms;
+        if (operation->expires_at_ms == 0 && !has(operation, OPERATION_RETURN_OLD)) {
+            resp_write_integer(env->reply, shown->expiry.at.ms != 0 ? 1 : 0);
+            return replied(env);
+        }
     } else if (operation->kind == OPERATION_INCREMENT) {
         effect->kind = EFFECT_INCREMENT;
         effect->addend = (struct fixed){operation->increment.addend, 0};

@@ -185,13 +185,8 @@ void run_pexpireat(struct call *call) {
     submit_expire(call, TIME_ABSOLUTE);
 }
 
-/* 1 when there was an expiry to take away. */
 static void finish_persist(struct answer *answer) {
-    const struct value *value;
-    if (answer_is_good(answer) && answer_shown(answer, &value)) {
-        bool was_set = answer->result->outcome == OUTCOME_DONE && value != NULL && value->expiry.at.ms != 0;
-        resp_write_integer(answer->reply, was_set ? 1 : 0);
-    }
+    (answer->result->outcome == OUTCOME_DONE ? finish_with_reply : finish_with_done)(answer);
 }
 
 static const struct pending_kind persist_kind = {.finish = finish_persist};

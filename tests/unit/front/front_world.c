@@ -104,6 +104,9 @@ static void do_expire(struct world *world, struct world_entry *entry, const stru
         result->outcome = OUTCOME_UNCHANGED;
         return;
     }
+    if (operation->expires_at_ms == 0 && (operation->flags & OPERATION_RETURN_OLD) == 0) {
+        result->object = shown(world, &object)->expiry.at.ms != 0 ? VIEW(":1\r\n") : VIEW(":0\r\n");
+    }
     struct expiry expiry = {.at = {operation->expires_at_ms}, .stamp = next_time(world)};
     struct object written = object_expire(&object, expiry, world->wall, &world->arena);
     entry_write(entry, &written);

@@ -261,8 +261,9 @@ static enum step_outcome begin_long_write(struct shard *shard, struct batch *bat
 /* A follower stays in the queue, and is postponed when its own turn comes. */
 static enum step_outcome reserve_memory(struct shard *shard, const struct batch *batch, struct request *request,
                                         const struct result *result) {
-    const size_t computed_bytes = request->write.computed.size;
-    const size_t bytes = result->object.size > computed_bytes ? result->object.size : computed_bytes;
+    const size_t written_bytes =
+        batch->effect.kind == EFFECT_EXPIRY ? object_value_bytes(&batch->draft.object) : request->write.computed.size;
+    const size_t bytes = result->object.size > written_bytes ? result->object.size : written_bytes;
     if (!request_reads_before_writing(request) ||
         !large_writes_must_wait(shard, &request->operation, &request->origin, bytes)) {
         return STEP_APPLIED;
