@@ -19,6 +19,7 @@ struct log_recovery {
     struct found_record *records;
     size_t count;
     struct buffer *sections; /* by partition */
+    bool has_older_data;
     bool has_damage;
 };
 
@@ -67,7 +68,7 @@ static void sort_sections(struct log_recovery *recovery) {
     }
 }
 
-/* A damaged vote record stays as it is, and its shard finds the damage. */
+/* A damaged vote record stays as it is, and its shard finds the damage. Older data keeps only what it can mark. */
 static bool extend_vote_record(void *self, struct view leaf_key, struct view sealed) {
     struct log_recovery *recovery = self;
     struct partition partition;
@@ -78,13 +79,19 @@ static bool extend_vote_record(void *self, struct view leaf_key, struct view sea
     if (!object_place_read(leaf_key, &partition, &place, &key) || log_record_key_decode(key, &slot)) {
         return true;
     }
-    const struct view sections = buffer_view(&recovery->sections[storage_keys_of(partition).value]);
+    struct buffer *added = &recovery->sections[storage_keys_of(partition).value];
+    if (recovery->has_older_data) {
+        write_sized(added, VIEW(""));
+    }
+    const struct view sections = buffer_view(added);
     if (sections.size > 0 && seal_open(sealed, place, &record) && record.size > 0 &&
         record.data[0] == VOTE_RECORD_FORMAT) {
         const size_t size = record.size + sections.size;
         uint8_t *to = leaf_batch_put_room(recovery->changes, LEAF_HINTS, leaf_key, SEAL_BYTES + size);
         (void)view_store(view_store(to + SEAL_BYTES, record), sections);
         seal_write_header(to, view_of(to + SEAL_BYTES, size), place);
+    } else if (recovery->has_older_data) {
+        leaf_batch_delete(recovery->changes, LEAF_HINTS, leaf_key);
     }
     return true;
 }
@@ -99,10 +106,11 @@ static enum leaf_status scan_votes(struct leaf_port *port, uint16_t last_partiti
     return port->operations->scan(port, LEAF_HINTS, view_of(from, sizeof(from)), view_of(to, sizeof(to)), visit, self);
 }
 
-enum leaf_status log_recovery_run(struct leaf_port *port, struct leaf_batch *changes, bool *ret_has_damage) {
-    struct log_recovery recovery = {.changes = changes};
+enum leaf_status log_recovery_run(struct leaf_port *port, struct leaf_batch *changes, bool has_older_data,
+                                  bool *ret_has_damage) {
+    struct log_recovery recovery = {.changes = changes, .has_older_data = has_older_data};
     enum leaf_status status = scan_votes(port, 0, take_log_record, &recovery);
-    if (status == LEAF_DONE && recovery.count > 0) {
+    if (status == LEAF_DONE && (recovery.count > 0 || has_older_data)) {
         recovery.sections = heap_take_zeroed(PARTITION_COUNT_MOST * sizeof(struct buffer));
         sort_sections(&recovery);
         status = scan_votes(port, PARTITION_COUNT_MOST - 1, extend_vote_record, &recovery);

@@ -6,8 +6,9 @@
 
 #include "store/leaf.h"
 
-/* Adds its writes to `changes`, which the caller submits as one batch. A damaged log record could have had changes of
- * any partition, and sets `ret_has_damage`. */
-enum leaf_status log_recovery_run(struct leaf_port *port, struct leaf_batch *changes, bool *ret_has_damage);
+/* Adds its writes to `changes`, which the caller submits as one batch. `has_older_data` marks each vote record as such.
+ * A damaged log record could have had changes of any partition, and sets `ret_has_damage`. */
+enum leaf_status log_recovery_run(struct leaf_port *port, struct leaf_batch *changes, bool has_older_data,
+                                  bool *ret_has_damage);
 
 #endif

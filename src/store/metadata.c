@@ -462,12 +462,13 @@ static enum leaf_status survey_and_make(struct leaf_port *port, struct survey *s
         }
         survey->birth.is_new = true;
     }
-    if (opening->accepts_older_data && !survey->birth.is_foreign && drop_hints(port) != LEAF_DONE) {
+    const bool has_older_data = opening->accepts_older_data && !survey->birth.is_foreign;
+    if (has_older_data && drop_hints(port) != LEAF_DONE) {
         return LEAF_FAILED;
     }
     bool has_lost_changes;
     if (load_redo_records(port, survey) != LEAF_DONE ||
-        log_recovery_run(port, &survey->changes, &has_lost_changes) != LEAF_DONE) {
+        log_recovery_run(port, &survey->changes, has_older_data, &has_lost_changes) != LEAF_DONE) {
         return LEAF_FAILED;
     }
     survey->doubt.is_total |= has_lost_changes;

@@ -45,6 +45,7 @@ static void take_vote_record(struct partition_log *log, struct view bytes) {
     struct stored_section section;
     (void)old_vote_record_convert(&bytes, &arena);
     if (vote_record_decode(bytes, &record)) {
+        (void)vote_record_is_older_data(&record);
         partition_log_replace(log, &record.image, now);
         for (struct reader reader = reader_of(record.sections); stored_section_decode(read_sized(&reader), &section);) {
             apply_changes(log, section.changes);
@@ -77,7 +78,7 @@ static void take_log_record(struct partition_log *log, struct view bytes) {
     put_among_votes(&batch, vote_record_key((struct partition){0}, &key), buffer_view(&record));
     put_among_votes(&batch, log_record_key(0, 0, &key), bytes);
     const bool is_recovered = leaf_submit_and_wait(port, &batch, DURABILITY_SYNC) == LEAF_DONE &&
-                              log_recovery_run(port, &batch, &has_damage) == LEAF_DONE;
+                              log_recovery_run(port, &batch, false, &has_damage) == LEAF_DONE;
     ENSURE(is_recovered);
     for (size_t position = 0; leaf_batch_next(&batch, &position, &entry);) {
         struct view extended = {0};

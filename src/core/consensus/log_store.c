@@ -300,7 +300,7 @@ static bool replay(struct shard *shard, struct acceptor *acceptor, struct view s
 }
 
 /* A start has synced the store, so all that it reads is durable. */
-static bool take_record(struct shard *shard, struct acceptor *acceptor, struct view bytes) {
+static bool take_record(struct shard *shard, struct acceptor *acceptor, struct view bytes, bool *ret_is_older_data) {
     struct vote_record record;
     const bool is_old = old_vote_record_convert(&bytes, &shard->scratch);
     if (!vote_record_decode(bytes, &record)) {
@@ -312,6 +312,10 @@ static bool take_record(struct shard *shard, struct acceptor *acceptor, struct v
     const bool is_whole = replay(shard, acceptor, record.sections);
     acceptor->following.durable = acceptor->stored.loaded_index = acceptor->log.head.index;
     acceptor->stored.entry_bytes = acceptor->log.entry_bytes;
+    *ret_is_older_data = vote_record_is_older_data(&record);
+    if (*ret_is_older_data) {
+        return true; /* a checkpoint must not store it without its mark, and the replica catches up anyway */
+    }
     if (is_old) {
         log_store_add_whole(shard, acceptor);
     } else if (record.sections.size > 0) {
@@ -339,11 +343,13 @@ static void load(struct shard *shard, struct acceptor *acceptor) {
     struct vote_key memory;
     const struct view key = vote_record_key(acceptor->partition, &memory);
     struct view record;
+    bool is_older_data = false;
     const enum storage_status status =
         storage->read(storage->self, STORAGE_HINTS, storage_votes_of(acceptor->partition), key, &record);
     if (status == STORAGE_PENDING) {
         replica_park(shard, key, on_read, acceptor->partition.value);
-    } else if (status == STORAGE_DAMAGED || (status == STORAGE_FOUND && !take_record(shard, acceptor, record))) {
+    } else if (status == STORAGE_DAMAGED ||
+               (status == STORAGE_FOUND && !take_record(shard, acceptor, record, &is_older_data))) {
         shard->replica->damaged++;
         replica_lost(shard, acceptor->partition);
         log_store_add_whole(shard, acceptor);
@@ -351,10 +357,9 @@ static void load(struct shard *shard, struct acceptor *acceptor) {
     set_state(shard->acceptors, acceptor,
               status == STORAGE_PENDING ? ACCEPTOR_LOADING
               : status == STORAGE_ERROR ? ACCEPTOR_WANTED
+              : is_older_data           ? ACCEPTOR_SALVAGING
                                         : ACCEPTOR_READY);
-    const bool has_older_data = shard->options.is_refilling && shard->options.refill_cause == REFILL_OLDER_DATA;
-    if (acceptor->state == ACCEPTOR_READY && has_older_data && status == STORAGE_FOUND) {
-        set_state(shard->acceptors, acceptor, ACCEPTOR_SALVAGING);
+    if (is_older_data) {
         merging_continue_later(shard, acceptor);
     }
 }

@@ -38,6 +38,16 @@ bool vote_record_decode(struct view bytes, struct vote_record *ret_record) {
     return !reader.failed && log_image_decode(image, &ret_record->image);
 }
 
+bool vote_record_is_older_data(const struct vote_record *record) {
+    struct reader reader = reader_of(record->sections);
+    while (!reader.failed && reader_left(&reader) > 0) {
+        if (read_sized(&reader).size == 0) {
+            return !reader.failed;
+        }
+    }
+    return false;
+}
+
 void stored_section_add(struct buffer *record, struct partition partition, const struct stored_section *section) {
     uint8_t header[sizeof(uint64_t) + VARINT_BYTES_MOST];
     store_u64(header, section->generation);

@@ -6,7 +6,8 @@
  *
  * Each time that a vote record is stored, it gets a new generation. A section counts only for the record that has its
  * generation, so outdated log records do no harm until they are replaced. A start moves the log records'
- * sections to the ends of their vote records (store/log_recovery.h). */
+ * sections to the ends of their vote records (store/log_recovery.h). An empty section there marks the record as older
+ * data, which its shard salvages and discards (consensus/merging.h). */
 #ifndef GRAMME_WIRE_LOG_VOTE_RECORD_H
 #define GRAMME_WIRE_LOG_VOTE_RECORD_H
 
@@ -41,6 +42,7 @@ struct stored_section {
 
 void vote_record_write(struct buffer *buffer, uint64_t generation, const struct term *promise, struct view image);
 bool vote_record_decode(struct view bytes, struct vote_record *ret_record);
+bool vote_record_is_older_data(const struct vote_record *record);
 
 /* Appends the partition and the sized section. */
 void stored_section_add(struct buffer *record, struct partition partition, const struct stored_section *section);

@@ -63,15 +63,19 @@ static struct view stored(const struct memory_leaf *leaf, struct record_place pl
 }
 
 /* Returns whether the node doubts all its data. */
-static bool start(struct memory_leaf *leaf) {
+static bool start_accepting(struct memory_leaf *leaf, bool accepts_older_data) {
     struct leaf_port *port = memory_leaf_open_port(leaf);
     struct store_birth birth;
-    const struct store_opening opening = {{{1}}, {{2}}, 7, 1, false, NULL, false};
+    const struct store_opening opening = {{{1}}, {{2}}, 7, 1, accepts_older_data, NULL, false};
     assert_int_equal(store_open_metadata(port, &opening, &birth), LEAF_DONE);
     const bool doubts_all = birth.doubts_all;
     store_birth_release(&birth);
     memory_leaf_close_port(port);
     return doubts_all;
+}
+
+static bool start(struct memory_leaf *leaf) {
+    return start_accepting(leaf, false);
 }
 
 /* The disk of a node that is in sync. */
@@ -122,7 +126,7 @@ static void kill_during_recovery(struct memory_leaf *leaf, size_t surviving_batc
     struct leaf_port *port = memory_leaf_open_port(leaf);
     struct leaf_batch changes = {0};
     bool has_damage;
-    assert_int_equal(log_recovery_run(port, &changes, &has_damage), LEAF_DONE);
+    assert_int_equal(log_recovery_run(port, &changes, false, &has_damage), LEAF_DONE);
     assert_int_equal(port->operations->submit(port, &changes, DURABILITY_SYNC, 1), LEAF_PENDING);
     assert_int_equal(memory_leaf_unsynced_count(leaf), 1);
     memory_leaf_crash(leaf, surviving_batches);
@@ -182,6 +186,29 @@ static void only_sound_vote_records_of_the_present_format_are_extended(void **st
     memory_leaf_free(leaf);
 }
 
+static bool is_older_data(struct view sections) {
+    return vote_record_is_older_data(&(struct vote_record){.sections = sections});
+}
+
+/* A record that the node writes later is current, even if the node restarts before it has caught up. */
+static void only_the_start_that_accepts_older_data_marks_the_vote_records(void **state) {
+    (void)state;
+    struct memory_leaf *leaf = new_disk();
+    put(leaf, vote_place(0), VIEW("\3old"));
+    put(leaf, vote_place(1), VIEW("\2older"));
+    put(leaf, log_place(0, 0), VIEW("\1\0\0\1w"));
+    assert_true(start_accepting(leaf, true));
+    assert_int_equal(memory_leaf_record_count(leaf, LEAF_HINTS), 1);
+    put(leaf, vote_place(2), VIEW("\3new"));
+    put(leaf, log_place(0, 0), VIEW("\1\2\0\1x"));
+    assert_true(start(leaf));
+    assert_true(view_equal(stored(leaf, vote_place(0)), VIEW("\3old\1w\0")));
+    assert_true(view_equal(stored(leaf, vote_place(2)), VIEW("\3new\1x")));
+    assert_true(is_older_data(VIEW("\1w\0")));
+    assert_false(is_older_data(VIEW("\1x")) || is_older_data(VIEW("\1\0")) || is_older_data(VIEW("\2x")));
+    memory_leaf_free(leaf);
+}
+
 /* The record is deleted, so the doubt must outlast the next kill. */
 static void a_bad_log_record_puts_all_data_in_doubt(void **state) {
     (void)state;
@@ -208,6 +235,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_section_is_moved_once_and_in_order),
         cmocka_unit_test(only_sound_vote_records_of_the_present_format_are_extended),
+        cmocka_unit_test(only_the_start_that_accepts_older_data_marks_the_vote_records),
         cmocka_unit_test(a_bad_log_record_puts_all_data_in_doubt),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
