@@ -1,7 +1,7 @@
 """Counts what one operation costs in all servers together. A busy machine changes these counts much less than times.
 
 The servers run under callgrind, and so about fifty times slower. Their batches are therefore as large as the clients
-allow, and their timers count for more than at full speed."""
+allow, and their timers count for more than at full speed. Each reading of a clock counts as a system call."""
 
 import argparse
 import contextlib
@@ -81,11 +81,15 @@ def tell_callgrind(pids: list[int], *words: str) -> None:
 
 def counters(system: Any, pids: list[int]) -> dict[str, int]:
     texts = [systems.ask(port, "INFO", "everything", timeout_s=30) for port in system.ports]
-    records = [re.search(rb"gramme_storage_batched_writes:(\d+)", text) for text in texts]
+
+    def total(field: str) -> int:
+        return sum(int(figure) for text in texts for figure in re.findall(rf"\n{field}:(\d+)".encode(), text))
+
     sent = processes.tcp_bytes_sent(pids)
+    replied = total("total_net_output_bytes") - total("total_net_repl_output_bytes")
     written = sum(processes.proc_field(pid, "io", "wchar") for pid in pids)
-    return {"Records": sum(int(found[1]) for found in records if found), "Bytes sent": sent,
-            "Bytes to disk": written - sent}
+    return {"Records": total("gramme_storage_batched_writes"), "Bytes sent": sent,
+            "Bytes to disk": written - sent - replied}
 
 
 def totals_of(profile: Path) -> dict[str, int]:
