@@ -371,7 +371,7 @@ static const char *queueing_problem(const struct call *call, size_t size) {
         return "ERR the transaction is too large: MULTI can queue at most 1048576 commands or 64 MiB; split it up";
     }
     if (size > reservations_request_bytes_max(call->front)) {
-        return "ERR the transaction is too large: MULTI can queue at most a twelfth of memory-limit; split it up";
+        return "ERR the transaction is too large: MULTI cannot queue that much with this memory-limit; split it up";
     }
     const bool lacks_room =
         size >= BACKLOG_LONG_BYTES && reservations_are_full(call->front, call->session->backlog.counted_bytes);

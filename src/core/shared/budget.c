@@ -49,12 +49,15 @@ size_t budget_record_bytes(uint64_t memory_limit) {
 void budget_init_shared(struct memory_budget *shared, uint64_t memory_limit) {
     enum { TRANSIT_BYTES_MIN = 1024 * 1024, TRANSIT_BYTES_MAX = 256 * 1024 * 1024 };
     enum { REQUEST_SLACK_BYTES = 2 * LIMIT_KEY_BYTES, REQUEST_BYTES_MIN = 4 * 1024 * 1024 };
+    /* A write has about twelve copies at its leader, beside what a node with a few shards needs in any case. */
+    enum { REQUEST_COPIES = 12, FIXED_BYTES = 80 * 1024 * 1024 };
+    const uint64_t request_bytes = (memory_limit > FIXED_BYTES ? memory_limit - FIXED_BYTES : 0) / REQUEST_COPIES;
     *shared = (struct memory_budget){
         .tight_bytes = (size_t)(memory_limit / 8),
         .full_bytes = clamp(memory_limit / 8 * 3, REPLY_BYTES_MIN, SIZE_MAX),
         .write_bytes = (size_t)(memory_limit / 4),
         .transit_bytes = clamp(memory_limit / 32, TRANSIT_BYTES_MIN, TRANSIT_BYTES_MAX),
-        .request_bytes = clamp(memory_limit / 12 + REQUEST_SLACK_BYTES, REQUEST_BYTES_MIN, LIMIT_COMMAND_BYTES),
+        .request_bytes = clamp(request_bytes + REQUEST_SLACK_BYTES, REQUEST_BYTES_MIN, LIMIT_COMMAND_BYTES),
     };
 }
 

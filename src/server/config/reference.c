@@ -255,8 +255,8 @@ static const struct description resources[] = {
     {"shards", .default_text = "one for each processor that the CPU affinity and the cgroup's CPU quota allow",
      .text = "The number of threads that serve requests. Each shard handles its own share of the node's partitions."},
     {"memory-limit", .default_text = "three quarters of the machine's memory, or of the cgroup's limit",
-     .text = "Large commands wait until they fit within this limit at every replica, and one of more than a twelfth of "
-             "it is refused. While the node's resident memory is above the limit, writes fail with `-BUSY`. Deletes "
+     .text = "Large commands wait until they fit within this limit at every replica, and one that could never fit is "
+             "refused. While the node's resident memory is above the limit, writes fail with `-BUSY`. Deletes "
              "still work. The node evicts keys only under a `maxmemory-policy`."},
     {"script-memory-limit", .default_text = "a fifth of `memory-limit`, but at least 68 MiB and at most 1 GiB",
      .text = "The memory that one script or transaction may use: the keys that it has locked, its changes, and its Lua "

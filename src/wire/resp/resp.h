@@ -33,7 +33,7 @@ enum {
 };
 
 #define RESP_NO_MEMORY_PROBLEM                                                                                         \
-    "the command is larger than a twelfth of memory-limit; nothing was done. Send less at a time, or raise the limit"
+    "the command is too large for this memory-limit; nothing was done. Send less at a time, or raise the limit"
 
 /* Starts as zero. */
 struct resp_parser {

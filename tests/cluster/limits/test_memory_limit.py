@@ -1,4 +1,4 @@
-"""No load takes a node more than a quarter past its memory-limit, here the least that takes the largest value."""
+"""No load takes a node more than a quarter past its memory-limit, with the largest values that this limit takes."""
 
 import contextlib
 import os
@@ -11,7 +11,7 @@ from limits.test_memory_bounds import MIB, expect_refusal, peak_mib_of
 
 LIMIT_MIB = 192
 SETTINGS = {"memory-limit": f"{LIMIT_MIB}mb", "shards": 2, "deadline-ms": 60000}
-VALUE = os.urandom(16 * MIB)
+VALUE = os.urandom(9 * MIB)
 
 
 @contextlib.contextmanager
@@ -59,7 +59,7 @@ def test_a_node_reads_a_large_value_from_a_node_with_less_memory():
 
 
 def test_a_command_that_could_never_fit_is_refused():
-    writes = [["SET", number, VALUE[:6 * MIB]] for number in range(3)]
+    writes = [["SET", number, VALUE[:4 * MIB]] for number in range(3)]
     with bounded_cluster(1, replicas=1) as cluster, cluster.nodes[0].connect() as client:
         expect_refusal(client, "memory-limit", ["MSET", *[word for write in writes for word in write[1:]]])
         expect_refusal(client, "memory-limit", ["MULTI"], *writes)
