@@ -79,6 +79,7 @@ struct op_record {
     uint32_t client;
     uint32_t key;
     uint32_t keys[OPERATION_KEYS_MAX]; /* all that it uses, `key` first */
+    uint32_t extra_read; /* one more than a key that its transaction also locks, and whose value is not checked; or 0 */
     uint32_t key_count;
     uint32_t value_id; /* 0: writes no value */
     uint32_t *shown;   /* ids that the context it carried was shown with */

@@ -8,6 +8,14 @@ static bool share_a_key(const struct history *history, const struct op_record *o
     return do_share;
 }
 
+/* A transaction is sloppy if any of its locks has no leader. */
+static enum excuse sloppy_excuse(const struct history *history, const struct op_record *operation) {
+    const enum excuse excuse = excuse_during(history, operation, EXCUSE_BIT(SLOPPY_QUORUM));
+    return excuse != EXCUSE_NONE || operation->extra_read == 0
+               ? excuse
+               : excuse_on_key(&history->keys[operation->extra_read - 1], operation, EXCUSE_BIT(SLOPPY_QUORUM));
+}
+
 enum excuse isolation_excuse(const struct history *history, const struct op_record *operation, struct instant since) {
     /* A flush takes all of a transaction or nothing of it, so it cannot make a sum wrong. */
     const enum key_part part = history->keys[operation->key].part;
@@ -21,7 +29,7 @@ enum excuse isolation_excuse(const struct history *history, const struct op_reco
         const struct op_record *other = &history->operations[at];
         bool overlaps = other->start.ns <= operation->end.ns && other->end.ns >= since.ns;
         if (overlaps && share_a_key(history, operation, other)) {
-            excuse = excuse_during(history, other, EXCUSE_BIT(SLOPPY_QUORUM));
+            excuse = sloppy_excuse(history, other);
         }
     }
     return excuse;

@@ -103,7 +103,7 @@ static void ask_number(struct client *client, uint32_t key) {
 /* Half of them read a counter of another slot too, so that two keys are held. */
 static void ask_for_one_more(struct client *client) {
     const struct history *history = client->workload->history;
-    const struct op_record *operation = &history->operations[client->operation];
+    struct op_record *operation = &history->operations[client->operation];
     struct view name = client_name_of(&history->keys[operation->key]);
     struct view other = client_name_of(&history->keys[client->workload->usual_key_count]);
     bool reads = rng_chance(&client->rng, 500000);
@@ -114,6 +114,7 @@ static void ask_for_one_more(struct client *client) {
         &commands, (struct view[]){VIEW("SET"), name, text_of_number(client, operation->value_id, operation->number)},
         3);
     if (reads) {
+        operation->extra_read = client->workload->usual_key_count + 1;
         resp_write_command(&commands, (struct view[]){VIEW("GET"), other}, 2);
     }
     resp_write_command(&commands, (struct view[]){VIEW("EXEC")}, 1);
