@@ -29,9 +29,11 @@ static void rely_on(struct transaction_key *key, const struct object *object, st
     commit->relied_on = relied.ms > commit->relied_on.ms ? relied : commit->relied_on;
 }
 
+/* A snapshot has no commit that could raise the log's time, so it must not find more expired than the leader has. */
 bool one_round_use_key(struct shard *shard, struct transaction_key *key, const struct object *object) {
     rely_on(key, object, key->commit.judged_at, &shard->scratch);
-    return expiry_time_between(object, key->transaction->chance.wall, key->commit.judged_at, &shard->scratch).ms == 0;
+    return (key->commit.relied_on.ms == 0 || !transaction_is_snapshot(key->transaction)) &&
+           expiry_time_between(object, key->transaction->chance.wall, key->commit.judged_at, &shard->scratch).ms == 0;
 }
 
 static struct operation write_of(const struct shard *shard, const struct transaction_key *key) {

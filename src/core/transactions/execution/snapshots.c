@@ -100,6 +100,7 @@ void snapshot_take_key(struct shard *shard, struct transaction_key *key, const s
     held_message_encode(held, &(struct held_message){.object = result->object});
     transaction_key_keep_read(shard, key, buffer_view(held));
     key->state = KEY_HELD;
+    key->commit = (struct key_commit){.judged_at = {result->judged_at_ms}};
     snapshot->bytes += sizeof(*key) + key->name.size + key->held.size;
     shard->transactions->snapshot_bytes += sizeof(*key) + key->name.size + key->held.size;
 }
