@@ -359,12 +359,21 @@ static bool may_write_unread(struct shard *shard, const struct request *request)
 
 static void end_phase(struct shard *shard, struct request *request);
 
+/* The reply to a DEL or an addition depends on the key, and a leader must not guess it. A majority of the copies is
+ * enough to know it, however large R is. */
+static bool may_skip_missing_copies(struct shard *shard, const struct request *request) {
+    const struct quorum *quorum = &request->quorum;
+    return may_write_unread(shard, request) &&
+           (!request_needs_leader(request) || operation_may_skip_read(&request->operation) ||
+            quorum->copies >= majority_of(quorum->placements[PLACEMENT_READ].replica_count));
+}
+
 /* Every reachable node has answered, and that is not enough. A late one may still answer before the deadline. */
 static void give_up(struct shard *shard, struct request *request) {
     timers_cancel(&shard->timers, &request->hedge.timer);
-    if (may_write_unread(shard, request)) {
+    if (may_skip_missing_copies(shard, request)) {
         request_trace(shard, request, (struct trace_record){.kind = TRACE_UNREAD});
-        if (operation_may_skip_read(&request->operation)) {
+        if (operation_may_skip_read(&request->operation) || request_needs_leader(request)) {
             end_phase(shard, request);
             return;
         }
