@@ -51,8 +51,9 @@ static void note_clocks(struct client *client) {
     struct op_record *operation = &workload->history->operations[client->operation];
     struct op_clocks *clocks = &operation->clocks;
     struct clock_range now = clocks_in_use(workload->cluster, workload->history);
+    /* A clock may have been set back since it judged this operation's key. */
     workload->fastest_clock_ms =
-        now.fastest_ms > workload->fastest_clock_ms ? now.fastest_ms : workload->fastest_clock_ms;
+        max_u64(workload->fastest_clock_ms, max_u64(now.fastest_ms, workload->cluster->peak_clock_ms));
     clocks->slowest_ms =
         clocks->slowest_ms == 0 || now.slowest_ms < clocks->slowest_ms ? now.slowest_ms : clocks->slowest_ms;
     clocks->latest_stamp_ms = workload->history->keys[operation->key].log.latest_stamp_ms;

@@ -170,6 +170,7 @@ struct cluster {
     struct rng protocol_rng;    /* of its own: it came later than others, whose draws it must not move */
     bool has_upgrade;           /* a node speaks the next protocol from its time `upgraded` on */
     bool mixes_protocols;       /* nodes are upgraded and downgraded as they start */
+    uint64_t peak_clock_ms;     /* the latest time that a clock showed just before it was set */
     bool has_had_far_clock;     /* see clocks_in_use() */
     bool has_had_low_disk;      /* a shard has found that copies have no room */
     bool has_one_fault_at_most; /* so no request may be sloppy, unless its quorum is 1 or N is below 3 */

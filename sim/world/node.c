@@ -872,6 +872,9 @@ void node_set_memory(struct node *node, bool is_short) {
 void node_set_clock(struct node *node, int64_t offset_ms, int64_t drift_ppm) {
     world_trace(node->cluster->world, "node %u's clock is off by %lld ms, drifts %lld ppm", node->index,
                 (long long)offset_ms, (long long)drift_ppm);
+    if (node_takes_part(node)) {
+        node->cluster->peak_clock_ms = max_u64(node->cluster->peak_clock_ms, node_wall_ms(node));
+    }
     node->clock_offset_ms = offset_ms;
     node->drift_base_ns += drift_ns(node, node->clock_drift_ppm - drift_ppm);
     node->clock_drift_ppm = drift_ppm;
