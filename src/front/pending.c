@@ -926,6 +926,19 @@ void finish_with_bulk(struct answer *answer) {
     }
 }
 
+void finish_with_integer(struct answer *answer) {
+    if (!answer_is_good(answer)) {
+        return;
+    }
+    const struct view reply = answer->result->object;
+    int64_t number = 0;
+    if (reply.size > 3 && reply.data[0] == ':' && view_to_int64(view_slice(reply, 1, reply.size - 3), &number)) {
+        resp_write_integer(answer->reply, number);
+    } else {
+        answer_error(answer, VIEW(ERROR_UNREADABLE_KEY));
+    }
+}
+
 void finish_with_reply(struct answer *answer) {
     if (answer_is_good(answer)) {
         answer_relay(answer, answer->result->object);

@@ -193,6 +193,8 @@ void finish_with_ok(struct answer *answer);
 void finish_with_done(struct answer *answer);  /* 1, or 0 if its condition did not hold */
 void finish_with_bulk(struct answer *answer);  /* the result as a string */
 void finish_with_reply(struct answer *answer); /* the result is a whole reply */
+/* The result is an integer reply. Anything else becomes an error, so that the client still gets exactly one reply. */
+void finish_with_integer(struct answer *answer);
 /* For gather(): counts a part's result by its outcome and keeps the worst. */
 void answer_count(struct answer *answer);
 void answer_count_failure(struct answer *answer, enum outcome outcome, struct view detail);

@@ -186,7 +186,7 @@ void run_pexpireat(struct call *call) {
 }
 
 static void finish_persist(struct answer *answer) {
-    (answer->result->outcome == OUTCOME_DONE ? finish_with_reply : finish_with_done)(answer);
+    (answer->result->outcome == OUTCOME_DONE ? finish_with_integer : finish_with_done)(answer);
 }
 
 static const struct pending_kind persist_kind = {.finish = finish_persist};

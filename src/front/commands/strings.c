@@ -364,7 +364,7 @@ void run_incrbyfloat(struct call *call) {
 
 /* ---- parts of a value ---- */
 
-static const struct pending_kind splice_kind = {.finish = finish_with_reply};
+static const struct pending_kind splice_kind = {.finish = finish_with_integer};
 
 enum { SPLICE_FLAGS = OPERATION_RETURN_OLD | OPERATION_KEEP_EXPIRY };
 
