@@ -512,7 +512,7 @@ static void on_check(uv_check_t *check) {
 /* ---- other threads ---- */
 
 void loop_wake(struct loop *loop) {
-    (void)uv_async_send(&loop->wake);
+    waker_wake(&loop->waker);
 }
 
 struct arrival *arrival_new(int descriptor, bool is_link) {
@@ -579,7 +579,7 @@ static void loop_end(struct loop *loop) {
     close_handle((uv_handle_t *)&loop->check);
     close_handle((uv_handle_t *)&loop->alarm);
     close_handle((uv_handle_t *)&loop->housekeeping);
-    close_handle((uv_handle_t *)&loop->wake);
+    close_handle((uv_handle_t *)&loop->waker.poll);
 }
 
 static void loop_advance(struct loop *loop) {
@@ -615,8 +615,8 @@ static void take_passwords(struct loop *loop) {
     buffer_release(&answer);
 }
 
-static void on_wake(uv_async_t *async) {
-    struct loop *loop = async->data;
+static void on_wake(struct waker *waker) {
+    struct loop *loop = CONTAINER_OF(waker, struct loop, waker);
     struct arrival *arrival;
     shard_begin_step(loop->shard, loop_step(loop)); /* a new turn gives the run queue more time */
     loop_take_mail(loop);
@@ -756,13 +756,12 @@ static void loop_init_handles(struct loop *loop) {
     status = status != 0 ? status : uv_check_init(&loop->uv, &loop->check);
     status = status != 0 ? status : uv_timer_init(&loop->uv, &loop->alarm);
     status = status != 0 ? status : uv_timer_init(&loop->uv, &loop->housekeeping);
-    status = status != 0 ? status : uv_async_init(&loop->uv, &loop->wake, on_wake);
+    status = status != 0 ? status : waker_init(&loop->waker, &loop->uv, on_wake);
     ENSURE(status == 0); /* descriptors for it were there when the limit was looked at */
     loop->prepare.data = loop;
     loop->check.data = loop;
     loop->alarm.data = loop;
     loop->housekeeping.data = loop;
-    loop->wake.data = loop;
     (void)uv_prepare_start(&loop->prepare, on_prepare);
     (void)uv_check_start(&loop->check, on_check);
     /* The first round runs before any request, so that a node never answers as if it had no problems. */
@@ -883,5 +882,6 @@ void loop_release(struct loop *loop) {
     buffer_release(&loop->plain);
     pthread_mutex_destroy(&loop->arrivals_mutex);
     pthread_mutex_destroy(&loop->figures_mutex);
+    waker_release(&loop->waker);
     free(loop->read_buffer);
 }

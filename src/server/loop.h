@@ -21,6 +21,7 @@
 #include "server/log.h"
 #include "server/node.h"
 #include "server/turn_meter.h"
+#include "server/waker.h"
 #include "store/store.h"
 #include "core/health.h"
 
@@ -62,7 +63,7 @@ struct loop {
     uv_check_t check;
     uv_timer_t alarm; /* the shard's next deadline */
     uv_timer_t housekeeping;
-    uv_async_t wake;
+    struct waker waker;
 
     struct assembly assembly;
     struct shard *shard; /* its core */
