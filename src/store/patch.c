@@ -36,6 +36,17 @@ static size_t common_suffix(const uint8_t *a, const uint8_t *b, size_t max) {
     return size;
 }
 
+/* memmem() prepares a table for each call, which costs several times as much as searching so short a window. */
+static const uint8_t *search(const uint8_t *start, size_t window, const uint8_t *anchor) {
+    const uint8_t *end = start + (window >= ANCHOR_BYTES ? window - ANCHOR_BYTES + 1 : 0);
+    for (const uint8_t *at = start; (at = memchr(at, anchor[0], (size_t)(end - at))) != NULL; at++) {
+        if (memcmp(at, anchor, ANCHOR_BYTES) == 0) {
+            return at;
+        }
+    }
+    return NULL;
+}
+
 /* Most changes overwrite bytes in place, so the first attempt assumes that nothing has moved. A search costs
  * far more, so that attempt goes the whole way if the rest of both versions has the same size. */
 static bool find_anchor(struct view base, struct view record, struct match from, bool may_move, struct match *ret) {
@@ -47,9 +58,7 @@ static bool find_anchor(struct view base, struct view record, struct match from,
     for (size_t ahead = 0; ahead + ANCHOR_BYTES <= reach; ahead += SEARCH_STEP) {
         const uint8_t *anchor = record.data + from.in_record + ahead;
         const bool is_in_place = ahead + ANCHOR_BYTES <= window && memcmp(start + ahead, anchor, ANCHOR_BYTES) == 0;
-        const uint8_t *found = is_in_place ? start + ahead
-                               : may_move  ? memmem(start, window, anchor, ANCHOR_BYTES)
-                                           : NULL;
+        const uint8_t *found = is_in_place ? start + ahead : may_move ? search(start, window, anchor) : NULL;
         if (found != NULL) {
             const size_t back = common_suffix(found, anchor, min_u64(ahead, (size_t)(found - start)));
             *ret = (struct match){from.in_record + ahead - back, (size_t)(found - base.data) - back, 0};
