@@ -25,6 +25,7 @@ enum memory_use {
     MEMORY_FOR_WRITES,      /* granted to large writes of any node (links/room_queue.h) */
     MEMORY_FOR_ALLOWANCE,   /* this node's large writes that have not asked for room (links/room_claims.h) */
     MEMORY_FOR_BACKLOG,     /* log entries, messages between nodes, and records on their way to the disk */
+    MEMORY_FOR_FETCHES,     /* large values that a stale coordinator has asked for (coordinator/reads/fetches.h) */
     MEMORY_FOR_LOCKS,
     MEMORY_FOR_SCRIPTS,
     MEMORY_FOR_TASKS, /* the large arenas of DynamoDB tasks, which also count for clients */
@@ -67,6 +68,22 @@ struct memory_account {
 
 static inline size_t memory_budget_used(const struct memory_budget *budget, enum memory_use use) {
     return atomic_load_explicit(&budget->used[use], memory_order_relaxed);
+}
+
+/* Adds the bytes to that use if they fit within `bytes_max`, or if nothing else has that use. */
+static inline bool memory_budget_take(struct memory_budget *budget, enum memory_use use, size_t bytes,
+                                      size_t bytes_max) {
+    size_t used = memory_budget_used(budget, use);
+    do {
+        if (used > 0 && used + bytes > bytes_max) {
+            return false;
+        }
+    } while (!atomic_compare_exchange_weak(&budget->used[use], &used, used + bytes));
+    return true;
+}
+
+static inline void memory_budget_give(struct memory_budget *budget, enum memory_use use, size_t bytes) {
+    atomic_fetch_sub(&budget->used[use], bytes);
 }
 
 /* So many clients have a little input that each may only add MEMORY_TINY_BYTES before it needs room. */

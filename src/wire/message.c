@@ -222,14 +222,15 @@ bool message_decode_put_answer(struct view body, struct message_put_answer *ret_
     return true;
 }
 
-enum { READ_HAS_DIGEST = 1 << 0, READ_WHOLE = 1 << 1 };
+enum { READ_HAS_DIGEST = 1 << 0, READ_WHOLE = 1 << 1, READ_LACKS_ROOM = 1 << 2 };
 
 void message_encode_read(struct buffer *buffer, const struct message_read *message) {
     size_t frame = frame_begin(buffer, MESSAGE_READ);
     write_varint(buffer, message->request);
     write_u16(buffer, message->partition.value);
     write_varint(buffer, message->placement_mark);
-    write_u8(buffer, (uint8_t)((message->has_digest ? READ_HAS_DIGEST : 0) | (message->wants_whole ? READ_WHOLE : 0)));
+    write_u8(buffer, (uint8_t)((message->has_digest ? READ_HAS_DIGEST : 0) | (message->wants_whole ? READ_WHOLE : 0) |
+                               (message->lacks_room ? READ_LACKS_ROOM : 0)));
     if (message->has_digest) {
         write_digest(buffer, message->digest);
     }
@@ -246,11 +247,13 @@ bool message_decode_read(struct view body, struct message_read *ret_message) {
     uint8_t flags = read_u8(&reader);
     message.has_digest = (flags & READ_HAS_DIGEST) != 0;
     message.wants_whole = (flags & READ_WHOLE) != 0;
+    message.lacks_room = (flags & READ_LACKS_ROOM) != 0;
     if (message.has_digest) {
         message.digest = read_digest(&reader);
     }
     message.key = read_bytes(&reader, reader_left(&reader));
-    if (reader.failed || flags > (READ_HAS_DIGEST | READ_WHOLE) || message.key.size > LIMIT_KEY_BYTES) {
+    if (reader.failed || flags > (READ_HAS_DIGEST | READ_WHOLE | READ_LACKS_ROOM) ||
+        message.key.size > LIMIT_KEY_BYTES) {
         return false;
     }
     *ret_message = message;
@@ -263,6 +266,9 @@ void message_encode_read_answer(struct buffer *buffer, const struct message_read
     write_u8(buffer, (uint8_t)message->status);
     write_u8(buffer, message->informed ? 1 : 0);
     write_varint(buffer, message->fence);
+    if (message->status == ANSWER_OUTLINE) {
+        write_varint(buffer, message->whole_bytes);
+    }
     write_bytes(buffer, message->object);
     frame_end(buffer, frame);
 }
@@ -274,6 +280,8 @@ bool message_decode_read_answer(struct view body, struct message_read_answer *re
     uint8_t status = read_u8(&reader);
     uint8_t flags = read_u8(&reader);
     message.fence = read_varint(&reader);
+    message.whole_bytes = status == ANSWER_OUTLINE ? read_varint(&reader) : 0;
+    reader_require(&reader, message.whole_bytes <= UINT32_MAX);
     message.object = read_bytes(&reader, reader_left(&reader));
     if (reader.failed || message.fence > FENCE_NUMBER_MOST || status < ANSWER_OBJECT || status > ANSWER_OUTLINE ||
         flags > 1) {

@@ -151,7 +151,8 @@ struct message_read {
     uint64_t request;
     struct partition partition;
     uint64_t placement_mark;
-    bool wants_whole; /* however large the object is: no outline */
+    bool wants_whole; /* instead of an outline */
+    bool lacks_room;  /* for a whole object above MEMORY_LARGE_BYTES */
     bool has_digest;
     struct digest digest; /* replica_digest() of the asker's object */
     struct view key;
@@ -160,8 +161,9 @@ struct message_read {
 struct message_read_answer {
     uint64_t request;
     enum answer_status status;
-    bool informed;  /* its absence counts */
-    uint64_t fence; /* as of a put */
+    bool informed;        /* its absence counts */
+    uint64_t fence;       /* as of a put */
+    uint64_t whole_bytes; /* OUTLINE: the size of the object with its values */
     struct view object;
 };
 

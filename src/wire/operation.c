@@ -152,12 +152,15 @@ static uint32_t wire_flags_of(const struct operation *operation) {
     return flags;
 }
 
+enum { READ_OMITS_STRING = 2 };
+
 static struct wire_fields wire_fields_of(const struct operation *operation) {
     const uint32_t flags = wire_flags_of(operation);
     const uint64_t at_ms = operation->expires_at_ms;
     switch (operation->kind) {
     case OPERATION_READ:
-        return (struct wire_fields){flags, operation->read.is_watch, 0, at_ms};
+        return (struct wire_fields){flags, operation->read.omits_string ? READ_OMITS_STRING : operation->read.is_watch,
+                                    0, at_ms};
     case OPERATION_READ_WHOLE:
         return (struct wire_fields){flags, operation->read_whole.bytes_max, 0, at_ms};
     case OPERATION_WAIT_FOR_ITEM:
@@ -342,6 +345,7 @@ static void take_numbers(struct operation *operation, const struct wire_fields *
     switch (operation->kind) {
     case OPERATION_READ:
         operation->read.is_watch = fields->offset == 1 && (operation->flags & OPERATION_AT_FIRST) != 0;
+        operation->read.omits_string = fields->offset == READ_OMITS_STRING;
         break;
     case OPERATION_READ_WHOLE:
         operation->read_whole.bytes_max = fields->offset;

@@ -188,7 +188,8 @@ struct operation {
             uint64_t backdated_to;
         } update;
         struct {
-            bool is_watch; /* it begins a WATCH, and has AT_FIRST */
+            bool is_watch;     /* it begins a WATCH, and has AT_FIRST */
+            bool omits_string; /* a long string may be empty in the result; never with `is_watch` */
         } read;
         struct {
             uint32_t bytes_max; /* a larger collection is answered with its header; 0: with an error */

@@ -864,6 +864,7 @@ static void encode_read_answer(struct rig *rig, struct buffer *frames, uint64_t 
     } else if (outline != NULL) {
         answer.status = ANSWER_OUTLINE;
         answer.object = outline_of(rig, outline);
+        answer.whole_bytes = notation_object_bytes(&rig->notation, outline).size;
     } else if (strcmp(text, "same") == 0) {
         answer.status = ANSWER_SAME;
     } else if (after(text, "absent") != NULL) {

@@ -62,6 +62,24 @@ static void a_read_waits_for_memory_and_keeps_its_place(void **state) {
     node_free(rig, &shared);
 }
 
+static void a_read_that_only_describes_a_large_string_needs_no_memory(void **state) {
+    (void)state;
+    struct memory_budget shared;
+    struct rig *rig = node_new(&shared);
+    client(rig, "EXPIRE k 100");
+    pass_ms(rig, 20);
+    rig_forget(rig);
+    shared.used[MEMORY_FOR_CLIENTS] = shared.full_bytes - PART_BYTES;
+    client(rig, "EXISTS k");
+    assert_string_equal(last_reply(rig, 0), ":1");
+    client(rig, "TYPE k");
+    assert_string_equal(last_reply(rig, 0), "string");
+    client(rig, "TTL k");
+    assert_string_equal(last_reply(rig, 0), ":100");
+    shared.used[MEMORY_FOR_CLIENTS] = 0;
+    node_free(rig, &shared);
+}
+
 static void a_large_write_outwaits_other_writes(void **state) {
     (void)state;
     struct memory_budget shared;
@@ -183,14 +201,40 @@ static void a_backed_up_replica_gets_only_the_writes_that_need_it(void **state) 
     }
 }
 
+static void a_stale_coordinator_fetches_a_large_value_only_when_it_has_room(void **state) {
+    (void)state;
+    struct memory_budget shared;
+    struct budget budget = budget_for(MEMORY_LIMIT, 1);
+    budget_init_shared(&shared, MEMORY_LIMIT);
+    budget.shared = &shared;
+    struct rig *rig = rig_new_sloppy((struct rig_options){.budget = budget});
+    shared.used[MEMORY_FOR_FETCHES] += MEMORY_LIMIT;
+    client(rig, "STRLEN k");
+    rig_forget(rig);
+    answer(rig, 'B', "outline b1=x*100000");
+    pass_ms(rig, 1);
+    assert_false(was_said(rig, "B: read k"));
+    shared.used[MEMORY_FOR_FETCHES] -= MEMORY_LIMIT;
+    pass_ms(rig, 1);
+    assert_true(was_said(rig, "B: read k"));
+    answer(rig, 'B', "object b1=x*100000");
+    assert_string_equal(last_reply(rig, 0), ":100000");
+    pass_ms(rig, 5);
+    assert_true(memory_budget_used(&shared, MEMORY_FOR_FETCHES) > 0);
+    disk_done(rig);
+    node_free(rig, &shared);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_read_waits_for_memory_and_keeps_its_place),
+        cmocka_unit_test(a_read_that_only_describes_a_large_string_needs_no_memory),
         cmocka_unit_test(a_large_write_outwaits_other_writes),
         cmocka_unit_test(a_large_write_waits_for_a_backlog_only_while_that_shrinks),
         cmocka_unit_test(commands_fail_when_no_memory_is_being_freed),
         cmocka_unit_test(a_client_that_stops_sending_loses_its_permit),
         cmocka_unit_test(a_backed_up_replica_gets_only_the_writes_that_need_it),
+        cmocka_unit_test(a_stale_coordinator_fetches_a_large_value_only_when_it_has_room),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

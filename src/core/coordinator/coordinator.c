@@ -58,6 +58,7 @@ void coordinator_init(struct shard *shard) {
     coordinator->handlers = (struct request_handlers){
         timeouts_on_deadline, on_hedge, on_loaded, on_version, agreement_propose, agreement_awaits_expiries};
     coordinator->hedge_credit = HEDGE_CREDIT_MAX;
+    fetches_init(&coordinator->large_fetches, read_fetch);
     woken_clients_init(shard->woken_clients);
     logs_init(shard, &host);
 }

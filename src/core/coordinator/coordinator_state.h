@@ -6,6 +6,7 @@
 #include "base/list.h"
 #include "base/map.h"
 #include "base/pool.h"
+#include "coordinator/reads/fetches.h"
 #include "replica/parking.h"
 #include "shared/alarm.h"
 #include "shared/waiter.h"
@@ -71,6 +72,7 @@ struct coordinator {
     struct pool retired_actor_pool;
     uint32_t hedge_credit;
     struct read_batches read_batches;
+    struct fetches large_fetches;
 
     uint64_t reads, puts, followers, repairs, hedges, outlines, fetches;
     uint64_t no_replicas, in_doubt, no_quorum, locks_granted;

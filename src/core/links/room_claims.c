@@ -77,7 +77,7 @@ static bool is_waiting_write(const struct claim *claim) {
 static void claim_free(struct shard *shard, struct claim *claim) {
     struct memory_budget *budget = shard->load.budget.shared;
     if (claim->state == CLAIM_ON_ALLOWANCE) {
-        atomic_fetch_sub(&budget->used[MEMORY_FOR_ALLOWANCE], claim->ticket.bytes);
+        memory_budget_give(budget, MEMORY_FOR_ALLOWANCE, claim->ticket.bytes);
     } else if (is_waiting_write(claim)) {
         atomic_fetch_sub(&budget->waiting_writes, 1);
     }
@@ -208,13 +208,8 @@ void room_claim_for_records(struct shard *shard, struct partition partition, siz
 static bool take_allowance(struct shard *shard, size_t bytes) {
     struct memory_budget *budget = shard->load.budget.shared;
     const size_t allowance = budget->write_bytes / ALLOWANCE_DIVISOR / max_u64(lanes_awaited_members(shard), 1);
-    size_t used = memory_budget_used(budget, MEMORY_FOR_ALLOWANCE);
-    do {
-        if (used + bytes > allowance || room_queue_has_backlog(shard)) {
-            return false;
-        }
-    } while (!atomic_compare_exchange_weak(&budget->used[MEMORY_FOR_ALLOWANCE], &used, used + bytes));
-    return true;
+    return bytes <= allowance && !room_queue_has_backlog(shard) &&
+           memory_budget_take(budget, MEMORY_FOR_ALLOWANCE, bytes, allowance);
 }
 
 static void add_keys_of(struct shard *shard, struct claim *claim, const struct operation *operation) {

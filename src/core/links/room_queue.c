@@ -114,7 +114,7 @@ void room_queue_leave(struct shard *shard, struct room_ticket *ticket) {
     if (ticket->is_granted) {
         ticket->is_granted = false;
         room_queue_count_backlog(shard);
-        atomic_fetch_sub(&shard->load.budget.shared->used[MEMORY_FOR_WRITES], ticket->bytes);
+        memory_budget_give(shard->load.budget.shared, MEMORY_FOR_WRITES, ticket->bytes);
     } else if (list_node_linked(&ticket->link)) {
         const bool was_first = first_ticket(shard) == ticket;
         list_remove(&ticket->link);

@@ -545,7 +545,9 @@ static void answer_with_object(struct shard *shard, const struct message_read *r
         answer->status = ANSWER_SAME;
         return;
     }
-    bool is_whole = read->wants_whole || compared.data == object_bytes.data;
+    const bool is_whole = (read->wants_whole && (!read->lacks_room || object_bytes.size <= MEMORY_LARGE_BYTES)) ||
+                          compared.data == object_bytes.data;
+    answer->whole_bytes = object_bytes.size;
     answer->status = is_whole ? ANSWER_OBJECT : ANSWER_OUTLINE;
     answer->object = is_whole ? object_bytes : compared;
 }
@@ -559,6 +561,7 @@ static bool answer_by_head(struct shard *shard, const struct message_read *read,
     bool is_same = read->has_digest && digest_equal(read->digest, copy.facts.digest);
     answer->status = is_same ? ANSWER_SAME : ANSWER_OUTLINE;
     answer->object = is_same ? (struct view){0} : copy.record.object_bytes;
+    answer->whole_bytes = copy.record.object_bytes.size + copy.facts.value_bytes;
     answer->fence = label_of(shard, read->partition, object_bytes_mark(copy.record.object_bytes));
     return true;
 }

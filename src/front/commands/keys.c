@@ -40,7 +40,7 @@ static void finish_exists(struct answer *answer) {
 static const struct pending_kind exists_kind = {
     .gather = gather_exists,
     .finish = finish_exists,
-    .operation.kind = OPERATION_READ,
+    .operation = {.kind = OPERATION_READ, .read.omits_string = true},
 };
 
 void run_exists(struct call *call) {
@@ -48,6 +48,11 @@ void run_exists(struct call *call) {
 }
 
 /* ---- TYPE and TTL ---- */
+
+static void describe_key(struct call *call, const struct pending_kind *kind, unsigned option) {
+    call_submit(call, kind, option,
+                &(struct operation){.kind = OPERATION_READ, .key = call->arguments[1], .read.omits_string = true});
+}
 
 static void finish_type(struct answer *answer) {
     const struct value *value;
@@ -59,7 +64,7 @@ static void finish_type(struct answer *answer) {
 static const struct pending_kind type_kind = {.finish = finish_type};
 
 void run_type(struct call *call) {
-    call_submit(call, &type_kind, 0, &(struct operation){.kind = OPERATION_READ, .key = call->arguments[1]});
+    describe_key(call, &type_kind, 0);
 }
 
 enum { TTL_ABSENT = -2, TTL_NEVER = -1 };
@@ -80,24 +85,20 @@ static void finish_ttl(struct answer *answer) {
 
 static const struct pending_kind ttl_kind = {.finish = finish_ttl};
 
-static void submit_ttl(struct call *call, unsigned form) {
-    call_submit(call, &ttl_kind, form, &(struct operation){.kind = OPERATION_READ, .key = call->arguments[1]});
-}
-
 void run_ttl(struct call *call) {
-    submit_ttl(call, TIME_SECONDS);
+    describe_key(call, &ttl_kind, TIME_SECONDS);
 }
 
 void run_pttl(struct call *call) {
-    submit_ttl(call, 0);
+    describe_key(call, &ttl_kind, 0);
 }
 
 void run_expiretime(struct call *call) {
-    submit_ttl(call, TIME_SECONDS | TIME_ABSOLUTE);
+    describe_key(call, &ttl_kind, TIME_SECONDS | TIME_ABSOLUTE);
 }
 
 void run_pexpiretime(struct call *call) {
-    submit_ttl(call, TIME_ABSOLUTE);
+    describe_key(call, &ttl_kind, TIME_ABSOLUTE);
 }
 
 /* ---- EXPIRE and PERSIST ---- */

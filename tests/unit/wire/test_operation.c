@@ -26,6 +26,7 @@ static const struct example {
 } examples[] = {
     {{.kind = OPERATION_READ}, {.kind = 1}},
     {{.kind = OPERATION_READ, .flags = OPERATION_AT_FIRST, .read.is_watch = true}, {1, BIT(20), 1, 0, 0}},
+    {{.kind = OPERATION_READ, .read.omits_string = true}, {1, 0, 2, 0, 0}},
     {{.kind = OPERATION_READ_WHOLE, .may_postpone = true, .read_whole = {9}}, {1, BIT(19) | BIT(22), 9, 0, 0}},
     {{.kind = OPERATION_QUERY, .flags = OPERATION_WITHOUT_MAJORITY}, {1, BIT(14) | BIT(26), 0, 0, 0}},
     {{.kind = OPERATION_WAIT_FOR_ITEM, .flags = OPERATION_FOR_MOVE, .wait_for_item = {50, 0, 7}},

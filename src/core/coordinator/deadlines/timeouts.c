@@ -36,7 +36,7 @@ static bool phase_makes_progress(struct shard *shard, const struct request *requ
     bool makes_progress = since_ms < deadline_ms + progress_pace_ms(shard->load.bytes) ||
                           progress_is_back(shard->progress, shard_now(shard)) ||
                           speed_excuses_delay(shard, request->begun, deadline_ms) ||
-                          (awaits_disk && progress_disk_reads(shard, deadline_ms));
+                          (awaits_disk && progress_disk_reads(shard, deadline_ms)) || fetches_delay(request);
     for (uint32_t i = 0; i < request->quorum.count; i++) {
         makes_progress = makes_progress || participant_makes_progress(shard, request, i);
     }
@@ -104,6 +104,9 @@ static void go_on_waiting(struct shard *shard, struct request *request) {
     if (long_write_is_at_work(shard, request)) {
         progress_report(shard, &request->origin, PROGRESS_WORK, 0);
     } else if (request->state == REQUEST_READING && request->wait == WAIT_NONE) {
+        if (operation_is_read(&request->operation) && fetches_delay(request)) {
+            progress_report(shard, &request->origin, PROGRESS_WAITING, 0);
+        }
         read_on_hedge(shard, request); /* a replica may have become reachable since the last hedge */
     } else if (request->write.is_sent) {
         progress_report(shard, &request->origin, PROGRESS_WAITING, 0);

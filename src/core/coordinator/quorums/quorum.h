@@ -31,16 +31,24 @@ enum participant_state {
     PARTICIPANT_FAILED,   /* it refused, failed or became unreachable */
 };
 
+/* Whether a read asks a participant for the bytes of its values. */
+enum fetch_state : uint8_t {
+    FETCH_NONE,
+    FETCH_AFTER_OTHER, /* it has sent an outline, and another participant is being asked for the bytes */
+    FETCH_IF_SMALL,
+    FETCH_AWAITS_ROOM, /* reads/fetches.h */
+    FETCH_HAS_ROOM,
+};
+
 struct participant {
     struct member_index member;
     enum participant_state state;
-    uint8_t placements;   /* one bit for each placement in which it counts */
-    uint8_t stands_for;   /* the index of its replica; a replica has its own index here */
-    bool is_replaced;     /* the coordinator has looked for a fallback to stand in for it */
-    bool is_late;         /* it fell silent after it was asked */
-    bool is_fetching;     /* read: it was asked for its object with all value bytes */
-    bool awaits_fetch;    /* read: it sent an outline, and another participant is being asked for the bytes */
-    bool is_catching_up;  /* read: it has answered as a replica that is not in sync */
+    uint8_t placements;  /* one bit for each placement in which it counts */
+    uint8_t stands_for;  /* the index of its replica; a replica has its own index here */
+    bool is_replaced;    /* the coordinator has looked for a fallback to stand in for it */
+    bool is_late;        /* it fell silent after it was asked */
+    bool is_catching_up; /* read: it has answered as a replica that is not in sync */
+    enum fetch_state fetch;
     struct digest digest; /* read: of its object */
     struct instant asked;
     uint32_t took_us;

@@ -40,7 +40,8 @@ static bool ask(struct shard *shard, struct request *request, struct participant
         .request = request_wire_id(request),
         .partition = request->partition,
         .placement_mark = ring_placement_mark(request->ring, request->partition),
-        .wants_whole = participant->is_fetching,
+        .wants_whole = participant->fetch >= FETCH_IF_SMALL,
+        .lacks_room = participant->fetch == FETCH_IF_SMALL,
         .has_digest = request->read.own != OWN_COPY_LOADING,
         .digest = request->read.own_digest,
         .key = request->operation.key,
@@ -103,7 +104,7 @@ static struct participant *best_idle_replica(const struct shard *shard, struct r
 static bool is_fetching(const struct request *request) {
     const struct quorum *quorum = &request->quorum;
     for (uint32_t i = 0; i < quorum->count && !request->read.is_overdue; i++) {
-        if (quorum->participants[i].state == PARTICIPANT_ASKED && quorum->participants[i].is_fetching) {
+        if (quorum->participants[i].state == PARTICIPANT_ASKED && quorum->participants[i].fetch >= FETCH_IF_SMALL) {
             return true;
         }
     }
@@ -118,9 +119,8 @@ static void ask_again_after_fetch(struct shard *shard, struct request *request) 
     }
     for (uint32_t i = 0; i < request->quorum.count; i++) {
         struct participant *participant = &request->quorum.participants[i];
-        if (participant->state == PARTICIPANT_ASKED && participant->awaits_fetch) {
-            participant->awaits_fetch = false;
-            participant->is_fetching = request->read.is_overdue;
+        if (participant->state == PARTICIPANT_ASKED && participant->fetch == FETCH_AFTER_OTHER) {
+            participant->fetch = request->read.is_overdue ? FETCH_IF_SMALL : FETCH_NONE;
             (void)ask(shard, request, participant);
         }
     }
@@ -129,7 +129,7 @@ static void ask_again_after_fetch(struct shard *shard, struct request *request) 
 static bool ask_one_more(struct shard *shard, struct request *request) {
     struct participant *replica;
     while ((replica = best_idle_replica(shard, request)) != NULL) {
-        replica->is_fetching = request->read.own == OWN_COPY_ABSENT && !is_fetching(request);
+        replica->fetch = request->read.own == OWN_COPY_ABSENT && !is_fetching(request) ? FETCH_IF_SMALL : FETCH_NONE;
         if (ask(shard, request, replica)) {
             return true;
         }
@@ -274,6 +274,22 @@ static void finish_long_read(struct shard *shard, struct request *request, const
     }
 }
 
+/* Siblings stay whole, because their bytes can decide which of them is shown. */
+static struct view without_string(struct shard *shard, struct view bytes) {
+    struct object object;
+    if (bytes.size <= OWN_OBJECT_BYTES_MAX || !object_decode(bytes, &shard->scratch, &object) ||
+        object.collection != NULL || object.value_count != 1 || object.values[0].type != VALUE_STRING) {
+        return bytes;
+    }
+    struct value empty = object.values[0];
+    empty.format = VALUE_FORMAT;
+    empty.bytes = (struct view){0};
+    object.values = &empty;
+    buffer_clear(&shard->encoded);
+    object_encode(&shard->encoded, &object);
+    return arena_copy(&shard->scratch, buffer_view(&shard->encoded));
+}
+
 static void answer_read(struct shard *shard, struct request *request, const struct copy *copy) {
     struct result result = {.outcome = OUTCOME_DONE, .object = copy->record.object_bytes};
     bool runs_command = operation_is(&request->operation, TRAIT_COMMAND);
@@ -283,6 +299,9 @@ static void answer_read(struct shard *shard, struct request *request, const stru
     bool is_long = false;
     if ((runs_command || expands || reads_field) && !batch_apply_read(shard, request, copy, &result, &is_long)) {
         return;
+    }
+    if (request->operation.kind == OPERATION_READ && request->operation.read.omits_string) {
+        result.object = without_string(shard, result.object);
     }
     if (operation_is_watch(&request->operation) && replica_role(shard, request->partition) == ROLE_HOLDER) {
         result.absent_since = absences_watch(shard, request->partition, request->operation.key, &copy->object);
@@ -793,17 +812,28 @@ static enum take_outcome merge_answer(struct shard *shard, struct request *reque
 }
 
 /* If another participant is being asked for bytes already, they may be the same ones, so this one waits for them. */
-static void fetch_bytes(struct shard *shard, struct request *request, struct participant *participant) {
-    if (participant->is_fetching) {
+static void fetch_bytes(struct shard *shard, struct request *request, struct participant *participant, uint64_t bytes) {
+    const bool is_large = bytes > MEMORY_LARGE_BYTES;
+    if (participant->fetch >= (is_large ? FETCH_AWAITS_ROOM : FETCH_IF_SMALL)) {
         return; /* the outline was delivered twice */
     }
-    if (is_fetching(request)) {
-        participant->awaits_fetch = true;
+    if (participant->fetch != FETCH_IF_SMALL && is_fetching(request)) {
+        participant->fetch = FETCH_AFTER_OTHER;
         return;
     }
-    participant->is_fetching = true;
     shard->coordinator->fetches++;
-    (void)ask(shard, request, participant);
+    if (is_large) {
+        fetches_begin(shard, request, participant, bytes);
+    } else {
+        participant->fetch = FETCH_IF_SMALL;
+        (void)ask(shard, request, participant);
+    }
+}
+
+void read_fetch(struct shard *shard, struct request *request, struct participant *participant) {
+    if (!ask(shard, request, participant)) {
+        read_replace_missing(shard, request);
+    }
 }
 
 static bool is_postponed(enum take_outcome outcome) {
@@ -822,7 +852,7 @@ static enum take_outcome take_object(struct shard *shard, struct request *reques
     }
     shard->coordinator->outlines += answer->status == ANSWER_OUTLINE ? 1 : 0;
     if (outcome == TAKE_LACKS_BYTES) {
-        fetch_bytes(shard, request, participant);
+        fetch_bytes(shard, request, participant, answer->whole_bytes);
     } else if (outcome == TAKE_REFUSED) {
         participant->state = PARTICIPANT_FAILED;
     } else {

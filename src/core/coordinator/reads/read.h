@@ -39,6 +39,8 @@ static inline uint64_t read_latency_class(const struct peer *peer) {
 void read_begin(struct shard *shard, struct request *request);
 /* The disk has read this node's copy. */
 void read_continue(struct shard *shard, struct request *request);
+/* Asks the participant for a large value, for which there is room now (fetches.h). */
+void read_fetch(struct shard *shard, struct request *request, struct participant *participant);
 /* A participant has failed or is late. */
 void read_replace_missing(struct shard *shard, struct request *request);
 void read_on_hedge(struct shard *shard, struct request *request);
