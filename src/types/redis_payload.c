@@ -212,7 +212,7 @@ const char *redis_payload_read(struct view payload, const struct payload_context
 
 /* ---- DUMP ---- */
 
-static void write_entry(struct rdb_writer *writer, const struct item *item, struct buffer *views) {
+static bool visit_entry(struct rdb_visitor visitor, const struct item *item, struct buffer *views) {
     struct rdb_element entry = {.kind = RDB_STREAM, .id = to_rdb_id(stream_id_of_name(item->name))};
     buffer_clear(views);
     for (struct reader reader = reader_of(item->bytes); reader_left(&reader) > 0; entry.count++) {
@@ -220,7 +220,7 @@ static void write_entry(struct rdb_writer *writer, const struct item *item, stru
         buffer_append(views, &string, sizeof(string));
     }
     entry.strings = (const void *)views->data;
-    rdb_write_element(writer, &entry);
+    return visitor.element(visitor.self, &entry);
 }
 
 static struct rdb_group describe_group(const struct stream *stream, const struct stream_group *group, uint64_t seed) {
@@ -263,15 +263,18 @@ static void describe_groups(struct collection *elements, struct rdb_stream *resu
     }
 }
 
-static void write_stream(struct rdb_writer *writer, struct collection *elements, bool keeps_statistics) {
+/* Raises `version` before the last call of the visitor, if the stream has counters. */
+static bool visit_stream(struct collection *elements, bool keeps_statistics, struct rdb_visitor visitor,
+                         uint32_t *version) {
     struct item_list list = collection_list(elements);
     struct stream_id last = STREAM_ID_MIN;
     struct buffer views = {0};
     bool has_groups = false;
-    for (uint32_t i = 0; i < list.count; i++) {
+    bool goes_on = true;
+    for (uint32_t i = 0; i < list.count && goes_on; i++) {
         const struct item *item = item_list_at(list, i, elements->arena);
         if (stream_name_is_entry(item->name)) {
-            write_entry(writer, item, &views);
+            goes_on = visit_entry(visitor, item, &views);
         }
         if (!stream_name_is_record(item->name)) {
             last = stream_id_max(last, stream_id_of_name(item->name.size == 0 ? item->bytes : item->name));
@@ -281,28 +284,66 @@ static void write_stream(struct rdb_writer *writer, struct collection *elements,
     struct rdb_stream stream = {.last_id = to_rdb_id(last)};
     /* After a source has missed data, the result is discarded anyway. */
     if ((has_groups || keeps_statistics) && list.count == elements->count) {
-        writer->version = RDB_VERSION_REDIS_7; /* a group's lag needs the counters */
+        *version = RDB_VERSION_REDIS_7; /* a group's lag needs the counters */
         describe_groups(elements, &stream);
     }
     buffer_release(&views);
-    rdb_write_stream(writer, &stream);
+    return goes_on && visitor.stream(visitor.self, &stream);
 }
 
-static void write_items(struct rdb_writer *writer, enum rdb_kind kind, const struct collection *collection) {
+static enum rdb_kind rdb_kind_of(enum value_type type) {
+    enum rdb_kind kind = RDB_LIST;
+    while (kind < RDB_STREAM && value_types[kind] != type) {
+        kind++;
+    }
+    return kind;
+}
+
+bool redis_item_visit(enum value_type kind, const struct item *item, struct rdb_visitor visitor) {
+    const struct view strings[] = {kind == VALUE_ITEM ? item->bytes : item->name, item->bytes};
+    return visitor.element(visitor.self,
+                           &(struct rdb_element){.kind = rdb_kind_of(kind),
+                                                 .strings = strings,
+                                                 .count = kind == VALUE_FIELD ? 2 : 1,
+                                                 .expires_at_ms = item->expires_at.ms,
+                                                 .score = kind == VALUE_SCORE ? score_read(item->bytes) : 0});
+}
+
+static bool visit_items(const struct collection *collection, struct item_list list, struct rdb_visitor visitor) {
+    bool goes_on = true;
+    for (uint32_t i = 0; i < list.count && goes_on; i++) {
+        goes_on = redis_item_visit(collection->kind, item_list_at(list, i, collection->arena), visitor);
+    }
+    return goes_on;
+}
+
+bool redis_value_visit(struct collection *collection, struct rdb_visitor visitor) {
+    return collection->kind == VALUE_ENTRY ? visit_stream(collection, true, visitor, &(uint32_t){0})
+                                           : visit_items(collection, collection_list(collection), visitor);
+}
+
+static bool write_element(void *writer, const struct rdb_element *element) {
+    rdb_write_element(writer, element);
+    return true;
+}
+
+static bool write_stream(void *writer, const struct rdb_stream *stream) {
+    rdb_write_stream(writer, stream);
+    return true;
+}
+
+static void write_collection(struct rdb_writer *writer, struct collection *collection, bool keeps_statistics) {
+    const struct rdb_visitor visitor = {writer, write_element, write_stream};
+    if (collection->kind == VALUE_ENTRY) {
+        (void)visit_stream(collection, keeps_statistics, visitor, &writer->version);
+        return;
+    }
     struct item_list list = collection_list(collection);
-    for (uint32_t i = 0; i < list.count && kind == RDB_HASH && !writer->has_field_ttls; i++) {
+    for (uint32_t i = 0; i < list.count && collection->kind == VALUE_FIELD && !writer->has_field_ttls; i++) {
         writer->has_field_ttls = item_list_at(list, i, collection->arena)->expires_at.ms != 0;
     }
     writer->version = writer->has_field_ttls ? RDB_VERSION_REDIS_7_4 : writer->version;
-    for (uint32_t i = 0; i < list.count; i++) {
-        const struct item *item = item_list_at(list, i, collection->arena);
-        const struct view strings[] = {kind == RDB_LIST ? item->bytes : item->name, item->bytes};
-        rdb_write_element(writer, &(struct rdb_element){.kind = kind,
-                                                        .strings = strings,
-                                                        .count = kind == RDB_HASH ? 2 : 1,
-                                                        .expires_at_ms = item->expires_at.ms,
-                                                        .score = kind == RDB_SORTED_SET ? score_read(item->bytes) : 0});
-    }
+    (void)visit_items(collection, list, visitor);
 }
 
 /* Inserts the type and the count in place, because a second buffer would double the memory for a large payload. */
@@ -326,16 +367,8 @@ void redis_payload_write(struct buffer *payload, const struct redis_value *value
         write_u8(payload, RDB_TYPE_STRING);
         rdb_write_string(payload, value->string);
     } else {
-        enum rdb_kind kind = RDB_LIST;
-        while (kind < RDB_STREAM && value_types[kind] != value->collection->kind) {
-            kind++;
-        }
-        if (kind == RDB_STREAM) {
-            write_stream(&writer, value->collection, value->keeps_statistics);
-        } else {
-            write_items(&writer, kind, value->collection);
-        }
-        prepend_head(&writer, kind);
+        write_collection(&writer, value->collection, value->keeps_statistics);
+        prepend_head(&writer, rdb_kind_of(value->collection->kind));
     }
     rdb_payload_finish_paced(payload, writer.version,
                              value->collection != NULL ? value->collection->arena : &(struct arena){0});

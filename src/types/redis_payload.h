@@ -4,6 +4,7 @@
 
 #include "base/buffer.h"
 #include "base/rng.h"
+#include "rdb/visitor.h"
 #include "types/collection.h"
 
 struct redis_value {
@@ -26,5 +27,9 @@ const char *redis_payload_read(struct view payload, const struct payload_context
                                struct redis_value *ret_value);
 /* The buffer must be empty. A stream with groups must have no pending changes. */
 void redis_payload_write(struct buffer *payload, const struct redis_value *value);
+/* Passes an element of any kind but a stream to the visitor. Both return false if the visitor has stopped. */
+bool redis_item_visit(enum value_type kind, const struct item *item, struct rdb_visitor visitor);
+/* A stream has its groups and statistics. */
+bool redis_value_visit(struct collection *collection, struct rdb_visitor visitor);
 
 #endif

@@ -17,6 +17,7 @@ PATIENCE_S = 120
 FAR_FUTURE_MS = 4102444800123
 # After a write in doubt, the importer waits for one whole deadline.
 SHORT_DEADLINE = {"deadline-ms": 4000}
+MARKERS = (b"gramme:import-in-progress", b"gramme:export-in-progress")
 RETRIED_ERRORS = ("BUSY ", "LOADING ", "NOQUORUM ", "NOREPLICAS ")
 # With these limits, a few elements reach every encoding.
 SMALL_ENCODINGS = ["--hash-max-ziplist-entries", 8, "--zset-max-ziplist-entries", 8, "--list-max-ziplist-size", 8,
@@ -219,7 +220,7 @@ def contents(server, databases=(0, 3, 15)):
         run = functools.partial(run_patiently, connection)
         for database in databases:
             run("SELECT", database)
-            for key in set(run("KEYS", "*")) - {b"gramme:import-in-progress"}:
+            for key in {key for key in run("KEYS", "*") if not key.startswith(MARKERS)}:
                 found[database, key] = run("PEXPIRETIME", key), READERS[run("TYPE", key)](run, key)
     return found
 

@@ -4,8 +4,11 @@
 import glob
 import gzip
 import os
+import random
 import subprocess
 import sys
+import threading
+from concurrent.futures import ThreadPoolExecutor
 
 from moving import (FAR_FUTURE_MS, PATIENCE_S, SHORT_DEADLINE, SMALL_ENCODINGS, Importer, Interceptor, Redis, address,
                     ask, assert_same, contents, fill_large, fill_samples, gramme, pairs, read_file, start_gramme)
@@ -31,8 +34,8 @@ def test_everything_goes_there_and_back():
         assert ask(cluster.nodes[1], "EXISTS", "gramme:import-in-progress") == 0
         assert "no differences" in gramme("import", redis.file, address(cluster.nodes[1]), "--verify")
         cluster.nodes[0].kill()
-        for version in (9, 10):
-            gramme("export", exported, address(cluster.nodes[2]), "--rdb-version", version, "--replace")
+        for version, options in (9, ("--rdb-version", 9)), (10, ()), (10, ("--live",)):
+            assert "no snapshot" not in gramme("export", exported, address(cluster.nodes[2]), *options, "--replace")
             assert read_file(exported).startswith(b"REDIS%04d" % version)
             with Redis(file=exported) as back:
                 assert back("DEBUG", "DIGEST") == redis("DEBUG", "DIGEST")
@@ -43,7 +46,47 @@ def test_everything_goes_there_and_back():
         assert "use --replace" in gramme("export", exported, address(cluster.nodes[2]), code=1)
         cluster.nodes[1].kill()
         assert "gave up" in gramme("export", exported, address(cluster.nodes[2]), "--replace", "--timeout", 1, code=1)
-        assert read_file(exported) == before and not os.path.exists(exported + ".partial")
+        assert read_file(exported) == before and not glob.glob(exported + ".*")
+
+
+def test_an_export_has_each_transaction_whole():
+    accounts = [f"account:{index}" for index in range(2000)]
+    with start_gramme(3) as cluster, ThreadPoolExecutor(2) as pool:
+        node, path, stopping = cluster.nodes[0], os.path.join(cluster.folder, "out.rdb"), threading.Event()
+        for first in range(0, len(accounts), 200):
+            ask(node, "MSET", *[word for name in accounts[first:first + 200] for word in (name, 100)])
+
+        def transfer(seed):
+            draw, count = random.Random(seed), 0
+            with cluster.nodes[seed].connect(PATIENCE_S) as client:
+                while not stopping.is_set():
+                    payer, payee = draw.sample(accounts, 2)
+                    for command in ("MULTI",), ("DECRBY", payer, 7), ("INCRBY", payee, 7), ("EXEC",):
+                        client.command(*command)
+                    count += 1
+            return count
+
+        writers = [pool.submit(transfer, seed) for seed in (1, 2)]
+        try:
+            for _ in range(3):
+                gramme("export", path, address(node), "--replace")
+                with Redis(file=path) as redis:
+                    assert sum(map(int, redis("MGET", *accounts))) == 100 * len(accounts)
+        finally:
+            stopping.set()
+        assert all(writer.result() > 0 for writer in writers)
+        assert read_file(path).startswith(b"REDIS0009")
+
+
+def test_an_export_says_if_it_is_no_snapshot():
+    for settings, rule in ({"storage": "memory"}, "+@all"), ({}, "-gramme.snapshot"):
+        with start_gramme(**settings) as cluster:
+            node, path = cluster.nodes[0], os.path.join(cluster.folder, "out.rdb")
+            ask(node, "MSET", "a:1", 1, "b:1", 2)
+            ask(node, "ACL", "SETUSER", "default", rule)
+            assert "the file is no snapshot" in gramme("export", path, address(node), "--prefix", "a:")
+            with Redis(file=path) as redis:
+                assert redis("KEYS", "*") == [b"a:1"]
 
 
 def test_an_import_recommends_the_single_mode_on_standard_error():
@@ -91,7 +134,15 @@ def test_field_ttls_go_there_and_back():
             ask(node, "HSET", key, *[word for name in names[:count] for word in (name, "x" * 60)])
             ask(node, "HPEXPIREAT", key, FAR_FUTURE_MS, "FIELDS", 300, *names[1:301])
         wanted = times()
-        assert "--rdb-version 12" in gramme("export", path, address(node), code=1)
+        ask(node, "SET", "plain", 1)
+        said = gramme("export", path, address(node), "--rdb-version", 10, code=1)
+        assert 'cannot export "large"' in said and "lacks 2 keys; use --rdb-version 12" in said, said
+        with Redis(file=path) as redis:
+            assert redis("KEYS", "*") == [b"plain"]
+        for live in (), ("--live",):
+            assert "the file is RDB 12" in gramme("export", path, address(node), "--replace", *live)
+            assert read_file(path).startswith(b"REDIS0012")
+            assert "no differences" in gramme("import", path, address(node), "--verify")
         for version, magic in (12, b"REDIS0012"), (80, b"VALKEY080"):
             gramme("export", path, address(node), "--rdb-version", version, "--replace")
             assert read_file(path).startswith(magic)
@@ -180,7 +231,7 @@ def test_an_import_survives_a_lost_reply_and_can_be_run_again():
                     proxy.hang_up()
                     assert importer.process.wait(PATIENCE_S) == 0 and "will be compared" in importer.output()
             if is_killed:
-                assert "already has keys" in gramme("import", f"{FILES}/redis-7.2.rdb", address(node), code=1)
+                assert "already has keys" in gramme("import", redis.url, address(node), code=1)
                 assert "continuing" in gramme("import", redis.file, address(node))
             assert_same(contents(node), contents(redis))
 
@@ -194,7 +245,7 @@ def test_an_export_is_complete_where_nodes_list_only_their_share():
         cluster.nodes[2].kill()
         harness.eventually(lambda: sum(ask(other, "DBSIZE") for other in cluster.nodes[:2]) >= 100, PATIENCE_S,
                            "the other nodes list its share too")
-        with Importer(path, address(node), command="export") as exporter:
+        with Importer(path, address(node), "--live", command="export") as exporter:
             exporter.wait_for("exporting", times=2)
             cluster.nodes[2].start()
             assert exporter.process.wait(PATIENCE_S) == 0
@@ -211,7 +262,7 @@ def test_an_export_reads_a_key_in_pages_if_it_is_too_large_for_dump():
         client.command("ACL", "SETUSER", "default", "-memory")
         client.send(harness.encode("DUMP", "set"))
         assert str(client.read_reply(errors_raise=False)).startswith("ERR")
-        gramme("export", path, address(cluster.nodes[0]))
+        gramme("export", path, address(cluster.nodes[0]), "--live")
         with Redis(file=path) as redis:
             assert redis("SCARD", "set") == count
 

@@ -60,7 +60,7 @@ def test_the_importer_and_a_node_are_killed_under_load():
         words = (redis.url, address(cluster.nodes[0]), "--follow")
         with Importer(*words) as importer:
             importer.wait_for(FOLLOWING)
-        with Importer(*words) as importer:
+        with Importer(*words, "--yes") as importer:  # replayed pushes look like those of a client
             importer.wait_for(FOLLOWING)
             cluster.nodes[0].kill()
             redis("SET", "while down", 1)

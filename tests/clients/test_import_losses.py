@@ -12,20 +12,41 @@ from moving import Importer, Redis, address, ask, gramme, start_gramme
 from servers import harness
 
 
-def test_a_resumed_import_names_the_keys_of_clients_that_it_loses():
-    with Redis() as source, start_gramme(**{"deadline-ms": 2000}) as cluster:
+def test_a_continued_import_loses_no_write_of_a_client_without_consent():
+    with Redis() as source, start_gramme(**{"deadline-ms": 1000}) as cluster:
         node = cluster.nodes[0]
-        source("MSET", "same", 1, "changed", 1)
-        with Importer(source.url, address(node), "--follow") as follower:
+        words = source.url, address(node)
+        source("MSET", "same", 1, "outdated", 1, "deleted", 1, "changed", 1, "kept", 1)
+        with Importer(*words, "--follow") as follower:
             follower.wait_for("now following")
-        ask(node, "MSET", "changed", 2, "new", 2)
-        source("SET", "missing", 1)
-        said = gramme("import", source.url, address(node))
-        assert 'deleting "new" in database 0' in said and 'overwriting "changed" in database 0' in said, said
+        source("MSET", "missing", 1, "outdated", 3)
+        source("DEL", "deleted", "kept")
+        for key in "changed", "kept", "missing":
+            before = ask(node, "GET", key)
+            ask(node, "SET", key, 2)
+            said = gramme("import", *words, code=1)
+            assert f'The first is "{key}"' in said and "--yes" in said and ask(node, "GET", key) == b"2", said
+            ask(node, *(("SET", key, before) if before else ("DEL", key)))
+        ask(node, "MSET", "changed", 2, "kept", 2, "new", 2)
+        said = gramme("import", *words, "--yes")
+        assert 'deleting "kept" in database 0' in said and 'overwriting "changed" in database 0' in said, said
         assert "1 key deleted and 1 overwritten" in said, said
-        ask(node, "SET", "new", 2)
-        said = gramme("import", source.url, address(node), "--replace")
+        assert ask(node, "MGET", "outdated", "deleted", "changed", "new") == [b"3", None, b"1", b"2"]
+        said = gramme("import", *words, "--replace")
         assert "1 key deleted and 0 overwritten" in said and "deleting" not in said, said
+
+
+def test_a_library_of_another_application_is_replaced_only_with_consent():
+    code = "#!lua name=tools\nredis.register_function('f', function() return %d end)"
+    with Redis() as source, start_gramme() as cluster:
+        node = cluster.nodes[0]
+        source("FUNCTION", "LOAD", code % 1)
+        ask(node, "FUNCTION", "LOAD", code % 2)
+        assert 'the library "tools"' in gramme("import", source.save(), address(node), code=1)
+        assert ask(node, "FCALL", "f", 0) == 2
+        ask(node, "DEL", "gramme:import-in-progress")
+        gramme("import", source.file, address(node), "--yes")
+        assert ask(node, "FCALL", "f", 0) == 1
 
 
 def test_an_export_names_the_tables_and_siblings_that_it_leaves_out():

@@ -117,7 +117,7 @@ def test_an_import_of_0_3_0_continues_and_a_restart_brings_no_deleted_key_back()
         ask(node, "MSET", "copied", 1, MARKER, marker_of_0_3_0(redis))
         with Importer(redis.url, address(node), "--follow") as importer:
             importer.wait_for(FOLLOWING)
-            assert ask(node, "GET", MARKER).startswith(b"gramme-import 2\n")
+            assert ask(node, "LINDEX", MARKER, 0).startswith(b"gramme-import 3 all\n")
             importer.process.send_signal(signal.SIGSTOP)
             redis.save()
             redis.restart()

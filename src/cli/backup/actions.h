@@ -6,6 +6,7 @@
 #include "cli/backup/source.h"
 #include "cli/information.h"
 #include "cli/remote/job.h"
+#include "cli/restore/report.h"
 
 struct backup_options {
     struct address address;
@@ -21,6 +22,15 @@ struct backup_options {
 
 /* Copies all members into a repository on this machine. */
 void backup_collect(struct job *job, const struct backup_options *options);
+struct temporary_backup {
+    enum member_scope scope;
+    bool lacks_access;  /* a node is down, refuses this user a snapshot, or has none */
+    char problem[1024]; /* why a node was not copied; may be empty */
+};
+
+/* Copies the records of all members into `folder`, which is no repository. Returns false if the job has failed. */
+bool backup_collect_temporary(struct job *job, const struct address *address, const char *folder,
+                              struct restore_report *report, struct temporary_backup *ret_backup);
 /* Has each node write a checkpoint on its own machine. */
 void backup_on_nodes(struct job *job, const struct backup_options *options);
 void backup_list(struct job *job, const char *folder, bool json);

@@ -16,7 +16,10 @@
 #include "server/backup.h"
 #include "server/clock.h"
 
+#include <errno.h>
 #include <inttypes.h>
+#include <stdio.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 struct collector {
@@ -418,4 +421,33 @@ void backup_collect(struct job *job, const struct backup_options *options) {
     restore_report_release(&collector.report);
     arena_release(&collector.archive.arena);
     arena_release(&collector.arena);
+}
+
+bool backup_collect_temporary(struct job *job, const struct address *address, const char *folder,
+                              struct restore_report *report, struct temporary_backup *ret_backup) {
+    const struct backup_options options = {.address = *address, .is_full = true};
+    struct collector collector = {.job = job, .options = &options, .scope = MEMBERS_LOCAL, .report = *report};
+    *ret_backup = (struct temporary_backup){0};
+    backup_allow_many_files();
+    if (mkdir(folder, S_IRWXU) != 0) {
+        return job_fail(job, "cannot create %s: %s", folder, strerror(errno));
+    }
+    if (find_members(&collector)) {
+        for (size_t i = 0; i < collector.member_count; i++) {
+            collector.copies[i].omits_attachments = true;
+        }
+        copy_nodes(&collector, &(struct stored_backup){.path = folder});
+    }
+    for (const struct node_copy *copy = collector.copies; copy != NULL && copy < collector.copies + collector.count;
+         copy++) {
+        ret_backup->lacks_access |= copy->cut.state != CUT_NODE_READY;
+        if (copy->error[0] != '\0') {
+            (void)snprintf(ret_backup->problem, sizeof(ret_backup->problem), "cannot copy %s: %.600s",
+                           copy->address.text, copy->error);
+        }
+    }
+    ret_backup->scope = collector.scope;
+    *report = collector.report;
+    arena_release(&collector.arena);
+    return job_ok(job);
 }

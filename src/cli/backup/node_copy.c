@@ -169,8 +169,10 @@ static bool prepare(struct transfer *transfer) {
     if (!folder_make(backup_path(copy->folder.text, "db").text)) {
         return fail_to_write(transfer, strerrordesc_np(errno));
     }
-    return attach(transfer, BACKUP_USERS, 1, WORDS(VIEW("ACL"), VIEW("LIST"))) &&
-           attach(transfer, BACKUP_SETTINGS, 2, WORDS(VIEW("CONFIG"), VIEW("GET"), VIEW("*"))) && open_mirror(transfer);
+    return (copy->omits_attachments ||
+            (attach(transfer, BACKUP_USERS, 1, WORDS(VIEW("ACL"), VIEW("LIST"))) &&
+             attach(transfer, BACKUP_SETTINGS, 2, WORDS(VIEW("CONFIG"), VIEW("GET"), VIEW("*"))))) &&
+           open_mirror(transfer);
 }
 
 static bool copy_records(struct transfer *transfer) {

@@ -20,6 +20,7 @@ struct node_copy {
     struct backup_path folder;
     struct backup_path previous; /* the node's folder in an earlier backup, or empty */
     uint32_t timeout_s;
+    bool omits_attachments; /* the users and the settings */
     pthread_barrier_t *start;
     pthread_t thread;
     struct cut_node cut;

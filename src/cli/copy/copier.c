@@ -33,7 +33,7 @@ void copier_skip(struct copier *copier, struct pass *pass, const char *format, .
     uint64_t hash = hash64(view_of_string(text), 0);
     if (copier->named[hash % COPIER_NAMED_SLOTS] != hash) {
         copier->named[hash % COPIER_NAMED_SLOTS] = hash;
-        job_print(copier->job, "cannot import %s", text);
+        job_print(copier->job, "cannot %s %s", copier->job->command->name, text);
     }
     pass->skipped++;
 }
@@ -54,6 +54,26 @@ static const char *name_problem(uint64_t database, struct view key) {
     return database == 0 && key_has_mark(key) ? "its name starts with bytes that Gramme reserves" : NULL;
 }
 
+static bool tracks_keys(const struct copier *copier) {
+    return copier->marker != NULL && !copier->marker->owns_all;
+}
+
+bool copier_is_foreign(const struct copier *copier, uint64_t database, struct view key) {
+    return tracks_keys(copier) && !own_keys_have(&copier->marker->own, database, key);
+}
+
+static void note_own(const struct batch *batch, const struct key_copy *copy) {
+    if (tracks_keys(batch->copier) && batch->pass->mode != MODE_COMPARE) {
+        own_keys_note(&batch->copier->marker->own, batch->database, copy);
+    }
+}
+
+static bool is_left_alone(const struct batch *batch, const struct key_copy *copy) {
+    const struct copier *copier = batch->copier;
+    return copy->state != COPY_ENCODED && copier->marker != NULL &&
+           (!copier->may_delete || copier_is_foreign(copier, batch->database, copy->key));
+}
+
 static void admit(struct batch *batch, struct key_copy *copy, uint64_t now_ms) {
     const char *problem = name_problem(batch->database, copy->key);
     if (copy->state != COPY_ABSENT && copy->expires_at_ms != 0 && copy->expires_at_ms <= now_ms) {
@@ -65,9 +85,14 @@ static void admit(struct batch *batch, struct key_copy *copy, uint64_t now_ms) {
     } else if (copy->state != COPY_ABSENT) {
         skip_key(batch, copy, problem != NULL ? problem : copy->problem);
     }
-    if (problem == NULL) {
+    if (problem == NULL && !is_left_alone(batch, copy)) {
         batch->copies[batch->count++] = copy;
     }
+}
+
+/* Redis takes a value of any size in one RESTORE. */
+static bool needs_rebuild(const struct copier *copier, const struct key_copy *copy) {
+    return copier->target->kind == REMOTE_GRAMME && copy->state == COPY_ENCODED && key_copy_is_large(copy);
 }
 
 /* ---- comparing ---- */
@@ -79,20 +104,20 @@ static const char *difference(const struct copier *copier, const struct key_copy
     if (in_source != (target->state != COPY_ABSENT)) {
         uint64_t expires_at_ms = in_source ? source->expires_at_ms : target->expires_at_ms;
         bool is_expiring = expires_at_ms != 0 && expires_at_ms <= soon_ms;
-        return is_expiring ? NULL : in_source ? "is missing in Gramme" : "exists only in Gramme";
+        return is_expiring ? NULL : in_source ? "is missing in" : "exists only in";
     }
     if (!in_source) {
         return NULL;
     }
     if (source->summary.kind != target->summary.kind) {
-        return "has another type in Gramme";
+        return "has another type in";
     }
     if (!digest_equal(source->summary.digest, target->summary.digest)) {
-        return "has another value in Gramme";
+        return "has another value in";
     }
     bool is_close = source->expires_at_ms <= target->expires_at_ms + copier->expiry_tolerance_ms &&
                     target->expires_at_ms <= source->expires_at_ms + copier->expiry_tolerance_ms;
-    return is_close ? NULL : "has another TTL in Gramme";
+    return is_close ? NULL : "has another TTL in";
 }
 
 static struct key_copy without_fields_until(struct batch *batch, struct key_copy copy, uint64_t horizon_ms) {
@@ -130,34 +155,80 @@ static const char *compare(struct batch *batch, const struct key_copy *source, s
     return job_ok(copier->job) ? difference(copier, &lasting_source, &lasting_target) : NULL;
 }
 
+static bool is_own_value(struct batch *batch, const struct key_copy *source, struct key_copy *target) {
+    struct copier *copier = batch->copier;
+    if (!own_keys_have(&copier->marker->own, batch->database, target->key)) {
+        return false;
+    }
+    if (target->state == COPY_PAGED && source->state != COPY_ENCODED) { /* compare() has not read it */
+        (void)pages_visit(copier->target, batch->pipeline.database, target->key,
+                          value_summary_visitor(&target->summary));
+    }
+    return own_keys_have_value(&copier->marker->own, batch->database, target);
+}
+
+/* No client is meant to write to the target of an export, so its differences are only outdated copies. */
+static void admit_loss(struct batch *batch, const struct key_copy *source, struct key_copy *target) {
+    struct copier *copier = batch->copier;
+    const bool is_foreign = copier_is_foreign(copier, batch->database, target->key);
+    if (copier->target->kind != REMOTE_GRAMME || (batch->pass->mode == MODE_WRITE && !is_foreign) ||
+        is_own_value(batch, source, target)) {
+        return;
+    }
+    /* The marker of an older release does not tell which keys clients have added. */
+    copier->losses.need_consent =
+        is_foreign || copier->doubts_own_keys || (copier->marker->owns_all && source->state != COPY_ENCODED);
+    (void)losses_admit(&copier->losses, copier->job, source->state == COPY_ENCODED ? LOSS_OVERWRITE : LOSS_DELETION,
+                       "%s in database %" PRIu64, quote(target->key).text, batch->database);
+}
+
 static void keep_different(struct batch *batch) {
     struct copier *copier = batch->copier;
     struct key_copy *targets = heap_take(batch->count * sizeof(*targets));
     size_t kept = 0;
     for (size_t i = 0; i < batch->count; i++) {
         const struct key_copy *source = batch->copies[i];
-        bool needs_dump = source->state == COPY_ENCODED && !key_copy_is_large(source);
+        bool needs_dump = source->state == COPY_ENCODED && !needs_rebuild(copier, source);
         targets[i] = (struct key_copy){.key = source->key, .state = needs_dump ? COPY_ABSENT : COPY_PAGED};
     }
     fetch_values(copier->target, &batch->pipeline, targets, batch->count, FETCH_NO_POSITIONS);
     for (size_t i = 0; i < batch->count && job_ok(copier->job); i++) {
+        struct key_copy *source = batch->copies[i];
         struct key_copy *target = &targets[i];
-        const char *found = compare(batch, batch->copies[i], target);
-        if (found != NULL && batch->pass->mode == MODE_COMPARE) {
-            job_print(copier->job, "%s in database %" PRIu64 " %s", quote(target->key).text, batch->database, found);
+        const char *found = compare(batch, source, target);
+        if (found == NULL) {
+            target->state = target->state == COPY_PAGED ? COPY_ENCODED : target->state;
+            note_own(batch, target);
+            continue;
         }
-        if (found != NULL && batch->pass->mode == MODE_REPAIR && target->state != COPY_ABSENT) {
-            (void)losses_admit(&copier->losses, copier->job,
-                               batch->copies[i]->state == COPY_ENCODED ? LOSS_OVERWRITE : LOSS_DELETION,
-                               "%s in database %" PRIu64, quote(target->key).text, batch->database);
+        if (batch->pass->mode == MODE_COMPARE) {
+            job_print(copier->job, "%s in database %" PRIu64 " %s %s", quote(target->key).text, batch->database, found,
+                      copier->job->target_name);
+        } else if (target->state != COPY_ABSENT) {
+            admit_loss(batch, source, target);
         }
-        if (found != NULL) {
-            batch->copies[kept++] = batch->copies[i];
-        }
+        batch->copies[kept++] = source;
     }
     batch->count = kept;
-    batch->pass->different += kept;
+    batch->pass->different += batch->pass->mode == MODE_WRITE ? 0 : kept;
     heap_give(targets);
+}
+
+static bool has_collision(struct batch *batch) {
+    struct view *words = heap_take((batch->count + 1) * sizeof(*words));
+    size_t count = 0;
+    words[count++] = VIEW("EXISTS");
+    for (size_t i = 0; i < batch->count; i++) {
+        if (copier_is_foreign(batch->copier, batch->database, batch->copies[i]->key)) {
+            words[count++] = batch->copies[i]->key;
+        }
+    }
+    struct remote *target = batch->copier->target;
+    const struct resp_reply *reply =
+        count > 1 ? remote_ask(target, NULL, batch->pipeline.database, words, count) : &reply_null;
+    heap_give(words);
+    /* An error, as for too many long names, leaves the question to the comparison. */
+    return reply_is_error(reply) || reply->integer > 0;
 }
 
 /* ---- writing ---- */
@@ -167,11 +238,11 @@ static void take_reply(struct batch *batch, struct key_copy *copy, const struct 
     struct remote *target = batch->copier->target;
     char reason[sizeof(struct quoted) + 32];
     if (copy->state == COPY_ENCODED && reply_has_code(reply, "ERR WRONGTYPE BUSYGROUP NOGROUP")) {
-        snprintf(reason, sizeof(reason), "Gramme answered %s", quote(reply->text).text);
+        snprintf(reason, sizeof(reason), "%s answered %s", batch->copier->job->target_name, quote(reply->text).text);
         skip_key(batch, copy, reason);
         batch->pass->keys--;
         batch->pass->different -= batch->pass->mode == MODE_REPAIR ? 1 : 0;
-        reply = remote_ask(target, NULL, batch->pipeline.database, WORDS(VIEW("DEL"), copy->key));
+        reply = remote_ask_key(target, batch->pipeline.database, WORDS(VIEW("DEL"), copy->key));
     }
     remote_expect(target, reply, "a write");
 }
@@ -191,10 +262,6 @@ static void request_write(struct pipeline *pipeline, const struct key_copy *copy
                                      buffer_view(payload), VIEW("REPLACE"), VIEW("ABSTTL")));
 }
 
-static bool needs_rebuild(const struct key_copy *copy) {
-    return copy->state == COPY_ENCODED && key_copy_is_large(copy);
-}
-
 /* Writes as many small values as a node can take well within its deadline, and returns their number. */
 static size_t write_small(struct batch *batch, struct key_copy **copies, size_t count) {
     enum { ELEMENTS_AT_ONCE = 8192 };
@@ -202,7 +269,7 @@ static size_t write_small(struct batch *batch, struct key_copy **copies, size_t 
     struct buffer payload = {0};
     uint64_t elements = 0;
     pipeline_clear(pipeline);
-    for (size_t i = 0; i < count && elements < ELEMENTS_AT_ONCE && !needs_rebuild(copies[i]); i++) {
+    for (size_t i = 0; i < count && elements < ELEMENTS_AT_ONCE && !needs_rebuild(batch->copier, copies[i]); i++) {
         request_write(pipeline, copies[i], &payload);
         elements += copies[i]->summary.count;
     }
@@ -214,11 +281,28 @@ static size_t write_small(struct batch *batch, struct key_copy **copies, size_t 
     return pipeline->count;
 }
 
+/* The marker tells a continued import that a half-written key is no write of a client. */
+static void write_large(struct batch *batch, struct key_copy *copy) {
+    struct marker *marker = batch->copier->marker;
+    own_keys_note_partial(&marker->own, batch->database, copy->key);
+    if (marker_save_keys(marker)) {
+        take_reply(batch, copy, rebuild_key(batch->copier->target, &batch->pipeline, copy));
+        own_keys_note(&marker->own, batch->database, copy);
+        (void)marker_save_keys(marker);
+    }
+}
+
 static void write_all(struct batch *batch) {
+    for (size_t i = 0; i < batch->count && job_ok(batch->copier->job); i++) {
+        note_own(batch, batch->copies[i]);
+    }
+    if (tracks_keys(batch->copier) && job_ok(batch->copier->job)) {
+        (void)marker_save_keys(batch->copier->marker);
+    }
     for (size_t done = 0; done < batch->count && job_ok(batch->copier->job);) {
         struct key_copy *next = batch->copies[done];
-        if (needs_rebuild(next)) {
-            take_reply(batch, next, rebuild_key(batch->copier->target, &batch->pipeline, next));
+        if (needs_rebuild(batch->copier, next)) {
+            write_large(batch, next);
             done++;
         } else {
             done += write_small(batch, batch->copies + done, batch->count - done);
@@ -234,7 +318,8 @@ bool copier_run(struct copier *copier, struct pass *pass, uint64_t database, str
     for (size_t i = 0; i < count && job_ok(copier->job); i++) {
         admit(&batch, &copies[i], now_ms);
     }
-    if (batch.count > 0 && (pass->mode == MODE_COMPARE || pass->mode == MODE_REPAIR)) {
+    if (batch.count > 0 && (pass->mode == MODE_COMPARE || pass->mode == MODE_REPAIR ||
+                            (pass->mode == MODE_WRITE && has_collision(&batch)))) {
         keep_different(&batch);
     }
     if (pass->mode == MODE_REPAIR || pass->mode == MODE_WRITE) {
@@ -268,14 +353,18 @@ void copier_report(struct copier *copier, const struct pass *pass) {
         job_fail(job, "found %" PRIu64 " difference%s", pass->different, plural(pass->different));
         return;
     }
-    const char *result = pass->mode == MODE_CHECK     ? "can be imported"
-                         : pass->mode == MODE_COMPARE ? "compared, no differences"
-                                                      : "imported";
-    job_print(job, "%" PRIu64 " %s%s %s", pass->keys, job->unit, plural(pass->keys), result);
+    const char *verb = job->command->name;
+    if (pass->mode == MODE_COMPARE) {
+        job_print(job, "%" PRIu64 " %s%s compared, no differences", pass->keys, job->unit, plural(pass->keys));
+    } else {
+        job_print(job, "%" PRIu64 " %s%s %s%sed", pass->keys, job->unit, plural(pass->keys),
+                  pass->mode == MODE_CHECK ? "can be " : "", verb);
+    }
     if (pass->expired > 0) {
         job_print(job, "%" PRIu64 " more had already expired", pass->expired);
     }
-    if (pass->skipped > 0) {
-        job_fail(job, "%" PRIu64 " item%s, named above, cannot be imported", pass->skipped, plural(pass->skipped));
+    const uint64_t skipped = pass->skipped + copier->skipped_users;
+    if (skipped > 0) {
+        job_fail(job, "%" PRIu64 " item%s, named above, cannot be %sed", skipped, plural(skipped), verb);
     }
 }

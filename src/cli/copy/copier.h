@@ -1,9 +1,11 @@
-/* Makes keys in Gramme equal to their copies from a source, or only compares them. Every kind of import ends here. */
+/* Makes keys in a target equal to their copies from a source, or only compares them. Every import of keys ends here,
+ * and so does an export to a server. */
 #ifndef GRAMME_CLI_COPY_COPIER_H
 #define GRAMME_CLI_COPY_COPIER_H
 
 #include "cli/copy/key_copy.h"
 #include "cli/copy/losses.h"
+#include "cli/copy/marker.h"
 #include "cli/remote/remote.h"
 
 enum copy_mode {
@@ -28,14 +30,21 @@ struct copier {
     struct job *job;
     struct remote *target;
     struct losses losses;
+    struct marker *marker; /* NULL unless the job writes */
+    bool may_delete;       /* keys that the source lacks */
+    bool doubts_own_keys;  /* clients may have changed them during an interruption */
+    uint64_t skipped_users;
     uint64_t expiry_tolerance_ms;       /* for a source that reports only relative TTLs */
     uint64_t named[COPIER_NAMED_SLOTS]; /* hashes of recent messages, so that later passes do not repeat them */
 };
 
+/* Whether the key is one that the job has not written. Such a key is never deleted, and only overwritten with consent.
+ */
+bool copier_is_foreign(const struct copier *copier, uint64_t database, struct view key);
 /* A key that cannot be stored is named, ends as COPY_UNSUPPORTED, and is deleted from the target so that no old or
  * partial value stays. Returns job_ok(). */
 bool copier_run(struct copier *copier, struct pass *pass, uint64_t database, struct key_copy *copies, size_t count);
-/* Names something that is not imported. */
+/* Names something that is not copied. */
 __attribute__((format(printf, 3, 4))) void copier_skip(struct copier *copier, struct pass *pass, const char *format,
                                                        ...);
 /* For a line of progress, such as "copying". */

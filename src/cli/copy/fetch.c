@@ -4,7 +4,8 @@
 #include "rdb/payload.h"
 
 struct key_copy *fetch_sizes(struct remote *remote, uint32_t database, const struct view *keys, size_t count) {
-    enum { GUESSED_BYTES = 64 * 1024 }; /* where a host forbids MEMORY */
+    enum { GUESSED_BYTES = 64 * 1024 };     /* where a host forbids MEMORY */
+    enum { DUMPED_BYTES_MAX = 256 * 1024 }; /* a larger DUMP would delay Gramme's other clients */
     struct key_copy *copies = heap_take((count + 1) * sizeof(*copies));
     struct pipeline pipeline = {.database = database};
     for (size_t i = 0; i < count; i++) {
@@ -16,6 +17,9 @@ struct key_copy *fetch_sizes(struct remote *remote, uint32_t database, const str
         const struct resp_reply *reply = pipeline.requests[i].reply;
         copies[i] = (struct key_copy){
             .key = keys[i], .estimated_bytes = reply_is_error(reply) ? GUESSED_BYTES : (uint64_t)reply->integer};
+        if (remote->kind == REMOTE_GRAMME && copies[i].estimated_bytes > DUMPED_BYTES_MAX) {
+            copies[i].state = COPY_PAGED;
+        }
     }
     pipeline_release(&pipeline);
     return copies;

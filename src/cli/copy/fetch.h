@@ -5,7 +5,8 @@
 #include "cli/copy/key_copy.h"
 #include "cli/remote/remote.h"
 
-/* Returns a copy for each key, with only `key` and `estimated_bytes` set. Free the array with heap_give(). */
+/* Returns a copy for each key, with only `key` and `estimated_bytes` set. A large key of Gramme is COPY_PAGED. Free the
+ * array with heap_give(). */
 struct key_copy *fetch_sizes(struct remote *remote, uint32_t database, const struct view *keys, size_t count);
 /* How many of the copies to fetch together, so that neither side has to buffer much more than one large value. */
 size_t fetch_batch_count(const struct key_copy *copies, size_t count);

@@ -3,6 +3,8 @@
 #include "base/name_index.h"
 #include "script/script.h"
 
+#include <stdio.h>
+
 struct libraries {
     struct name_index names;
     struct view *codes; /* by the place of the name */
@@ -55,7 +57,13 @@ static void delete_outdated(struct copier *copier, const struct libraries *sourc
         if (code.size > 0 ? view_equal(code, code_of(target, name)) : code_of(previous, name).size == 0) {
             continue;
         }
-        job_print(copier->job, "%s the library %s", code.size > 0 ? "replacing" : "deleting", quote(name).text);
+        char shown[sizeof(struct quoted) + 16];
+        (void)snprintf(shown, sizeof(shown), "the library %s", quote(name).text);
+        if (!view_equal(code_of(previous, name), code_of(target, name)) &&
+            !losses_ask(&copier->losses, copier->job, shown)) {
+            return;
+        }
+        job_print(copier->job, "%s %s", code.size > 0 ? "replacing" : "deleting", shown);
         const struct resp_reply *reply =
             remote_ask(copier->target, NULL, 0, WORDS(VIEW("FUNCTION"), VIEW("DELETE"), name));
         if (!reply_has_code(reply, "ERR")) { /* a repeated request finds nothing */
@@ -72,13 +80,15 @@ static const struct resp_reply *load(struct copier *copier, struct view code) {
 static void copy_library(struct copier *copier, struct pass *pass, struct view name, struct view code,
                          struct view old_code) {
     if (pass->mode == MODE_COMPARE) {
-        job_print(copier->job, "the library %s is missing or different in Gramme", quote(name).text);
+        job_print(copier->job, "the library %s is missing or different in %s", quote(name).text,
+                  copier->job->target_name);
         pass->different++;
         return;
     }
     const struct resp_reply *reply = load(copier, code);
     if (reply_has_code(reply, "ERR")) {
-        copier_skip(copier, pass, "the library %s: Gramme answered %s", quote(name).text, quote(reply->text).text);
+        copier_skip(copier, pass, "the library %s: %s answered %s", quote(name).text, copier->job->target_name,
+                    quote(reply->text).text);
         if (old_code.size > 0) {
             bool is_kept = view_equal(load(copier, old_code)->text, name);
             job_print(copier->job, "%s the previous version of the library %s",

@@ -8,14 +8,17 @@
 
 enum { NAMED_MAX = 1000 };
 
-static bool ask(struct job *job, const char *name) {
+bool losses_ask(struct losses *losses, struct job *job, const char *name) {
+    if (!job_ok(job) || losses->are_wanted || losses->has_consent) {
+        return job_ok(job);
+    }
     job_notify(job,
-               "To continue the interrupted import, %ss that differ from the source must be deleted or overwritten in "
-               "Gramme. The first is %s.\nThat is expected if only the source has changed. If clients have written to "
-               "Gramme, it undoes their writes.",
-               job->unit, name);
-    return question_continue() ||
-           job_fail(job, "stopped before that change. --verify lists the differences, and --replace accepts them");
+               "To go on, what differs from the source must be deleted or overwritten in %s. The first is %s.\n"
+               "If clients have written it there, that undoes their writes.",
+               job->target_name, name);
+    losses->has_consent = question_can_be_asked() && question_continue();
+    return losses->has_consent ||
+           job_fail(job, "stopped before that change. --verify lists the differences, and --yes accepts them");
 }
 
 bool losses_admit(struct losses *losses, struct job *job, enum loss_kind kind, const char *name_format, ...) {
@@ -24,10 +27,9 @@ bool losses_admit(struct losses *losses, struct job *job, enum loss_kind kind, c
     va_start(arguments, name_format);
     (void)vsnprintf(name, sizeof(name), name_format, arguments);
     va_end(arguments);
-    if (!job_ok(job) || (losses->need_consent && !losses->are_wanted && question_can_be_asked() && !ask(job, name))) {
+    if (!job_ok(job) || (losses->need_consent && !losses_ask(losses, job, name))) {
         return false;
     }
-    losses->need_consent = false;
     const char *verb = kind == LOSS_DELETION ? "deleting" : "overwriting";
     const uint64_t count = ++losses->counts[kind];
     if (!losses->are_wanted && count <= NAMED_MAX) {

@@ -104,7 +104,7 @@ size_t changes_waiting(const struct changes *changes) {
 
 void changes_mark(struct changes *changes, uint64_t database, struct view name) {
     if (changes->bytes > changes->bytes_max) {
-        changes->gap = "the source changes keys faster than Gramme takes them";
+        changes->gap = "the source changes keys faster than the target takes them";
         return;
     }
     struct tracked_key *key = find_or_add(changes, database, name);

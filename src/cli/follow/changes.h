@@ -12,7 +12,10 @@
 
 #include "base/map.h"
 #include "cli/copy/key_copy.h"
+#include "cli/copy/key_scope.h"
 #include "ring/database.h"
+
+enum { CHANGES_BYTES_MAX = 512 * 1024 * 1024 };
 
 struct change_queue {
     struct tracked_key *first;
@@ -23,6 +26,8 @@ struct change_queue {
 struct changes {
     struct map keys;
     struct change_queue queues[DATABASE_COUNT];
+    struct key_scope scope; /* for effects.h */
+    bool has_touched_scope; /* likewise, by the current command */
     size_t bytes;
     size_t bytes_max;
     const char *gap;           /* why some changes are unknown, so that all keys must be compared; NULL if none are */

@@ -101,9 +101,10 @@ static enum follow_state copy_all(struct follower *follower) {
               "copied %" PRIu64 " %s%s, and now following the source. To cut over:\n"
               "  1. Wait until the lag is small, then stop all clients that write to the source.\n"
               "  2. %s: kill -USR1 %d\n"
-              "  3. When the import has ended, point the clients at Gramme.",
+              "  3. When the %s has ended, point the clients at %s.",
               import->pass.keys, follower->job->unit, plural(import->pass.keys),
-              has_terminal() ? "Press Enter, or run" : "Run", (int)getpid());
+              has_terminal() ? "Press Enter, or run" : "Run", (int)getpid(), follower->job->command->name,
+              follower->job->target_name);
     return FOLLOWING;
 }
 
@@ -127,7 +128,7 @@ static enum follow_state drain(struct follower *follower) {
         return DRAINING;
     }
     bool saw_fault = import->target.writes_in_doubt > 0 || follower->copy_count > 1 || import->pass.skipped > 0 ||
-                     status_of(follower).saw_fault;
+                     import->copier.skipped_users > 0 || status_of(follower).saw_fault;
     return import->is_quick && !saw_fault ? DONE : COMPARING;
 }
 
@@ -153,8 +154,8 @@ static enum follow_state compare(struct follower *follower) {
     if (is_last) {
         job_fail(follower->job,
                  "%ss still differ after %d repairs. Check that no client writes to either side, and "
-                 "that Gramme does not evict keys",
-                 follower->job->unit, IMPORT_REPAIRS_MAX);
+                 "that %s does not evict keys",
+                 follower->job->unit, IMPORT_REPAIRS_MAX, follower->job->target_name);
     } else {
         job_print(follower->job, "repaired %" PRIu64 " %s%s", import->pass.different, follower->job->unit,
                   plural(import->pass.different));
@@ -172,8 +173,8 @@ static void finish(struct follower *follower, enum follow_state last) {
         import->pass.mode = MODE_COMPARE;
         copier_report(&import->copier, &import->pass);
     }
-    job_print(follower->job, "cut-over complete%s: point the clients at Gramme",
-              job_ok(follower->job) ? "" : ", without the items that cannot be imported");
+    job_print(follower->job, "cut-over complete%s: point the clients at %s",
+              job_ok(follower->job) ? "" : ", without the items that cannot be copied", follower->job->target_name);
 }
 
 void follower_run(struct follower *follower) {

@@ -1,4 +1,4 @@
-/* `gramme import --follow`, for any kind of source. See docs/internals/import.md.
+/* `--follow` of an import or an export, for any kind of source. See docs/internals/import.md.
  *
  *      ATTACHING -> COPYING -> FOLLOWING --the operator--> DRAINING --no more writes--> COMPARING --equal--> DONE
  *                                                             ^                            |

@@ -13,10 +13,29 @@
 /* Redis replicates a script's effects, unless it is older than 7 and has lua-replicate-commands turned off. */
 #define CHANGE_UNNAMED_KEYS "flushall flushdb swapdb sflush trimslots cluster eval evalsha"
 
+static bool enters_scope(struct changes *changes, uint64_t database, struct view key) {
+    const bool is_in_scope = key_selection_has(&changes->scope.source, database, key);
+    changes->has_touched_scope |= is_in_scope;
+    return is_in_scope;
+}
+
+static void mark_key(struct changes *changes, uint64_t database, struct view key) {
+    if (enters_scope(changes, database, key)) {
+        changes_mark(changes, key_scope_target_database(&changes->scope, database), key);
+    }
+}
+
+static void log_command(struct changes *changes, uint64_t database, struct view key,
+                        const struct logged_command *command) {
+    if (enters_scope(changes, database, key)) {
+        changes_log(changes, key_scope_target_database(&changes->scope, database), key, command);
+    }
+}
+
 static void mark_arguments(struct changes *changes, uint64_t database, const struct logged_command *command,
                            size_t step) {
     for (size_t i = 1; i < command->count; i += step) {
-        changes_mark(changes, database, command->words[i]);
+        mark_key(changes, database, command->words[i]);
     }
 }
 
@@ -24,15 +43,15 @@ static void mark_arguments(struct changes *changes, uint64_t database, const str
 static void note_list_move(struct changes *changes, uint64_t database, const struct logged_command *move) {
     bool is_left = move->count > 3 && text_is_among(move->words[3], "left");
     const struct view pop[] = {is_left ? VIEW("LPOP") : VIEW("RPOP"), move->words[1]};
-    changes_log(changes, database, move->words[1], &(struct logged_command){move->position, pop, 2, 0, false});
-    changes_mark(changes, database, move->words[2]);
+    log_command(changes, database, move->words[1], &(struct logged_command){move->position, pop, 2, 0, false});
+    mark_key(changes, database, move->words[2]);
 }
 
 static void note_copy(struct changes *changes, uint64_t database, const struct logged_command *copy) {
     for (size_t i = 3; i + 1 < copy->count; i++) {
         database = text_is_among(copy->words[i], "db") ? text_number(copy->words[i + 1]) : database;
     }
-    changes_mark(changes, database, copy->words[2]);
+    mark_key(changes, database, copy->words[2]);
 }
 
 /* Redis replicates expiry times as absolute ones. A field or a value that looks like an option can only cause a copy.
@@ -44,9 +63,9 @@ static void note_field_write(struct changes *changes, uint64_t database, struct 
         sets_ttl |= text_is_among(command.words[i], "pxat exat px ex");
         command.builds_on_field |= text_is_among(command.words[i], "keepttl fxx px ex");
     }
-    changes_log(changes, database, command.words[1], &command);
-    if (sets_ttl) {
-        changes_note_field_ttls(changes, database, command.words[1]);
+    log_command(changes, database, command.words[1], &command);
+    if (sets_ttl && changes->has_touched_scope) {
+        changes_note_field_ttls(changes, key_scope_target_database(&changes->scope, database), command.words[1]);
     }
 }
 
@@ -54,24 +73,24 @@ static void note_write(struct changes *changes, uint64_t database, struct logged
     const struct view *words = command.words;
     bool has_two = command.count > 2;
     if (text_is_among(words[0], CHANGE_FIRST_KEY)) {
-        changes_mark(changes, database, words[1]);
+        mark_key(changes, database, words[1]);
     } else if (text_is_among(words[0], REPLAYABLE)) {
-        changes_log(changes, database, words[1], &command);
+        log_command(changes, database, words[1], &command);
     } else if (text_is_among(words[0], "hincrby hsetex hpexpireat hpersist")) {
         note_field_write(changes, database, command);
     } else if (text_is_among(words[0], "pexpireat persist")) {
         uint64_t time_ms = has_two ? text_number(words[2]) : UINT64_MAX;
         command.expires_at_ms = time_ms == 0 ? 1 : time_ms;
-        changes_log(changes, database, words[1], &command);
+        log_command(changes, database, words[1], &command);
     } else if (has_two && text_is_among(words[0], "xgroup")) {
-        changes_log(changes, database, words[2], &command);
+        log_command(changes, database, words[2], &command);
     } else if (has_two && text_is_among(words[0], "rpoplpush lmove")) {
         note_list_move(changes, database, &command);
     } else if (has_two && text_is_among(words[0], "copy")) {
         note_copy(changes, database, &command);
     } else if (has_two && text_is_among(words[0], "move")) {
-        changes_mark(changes, database, words[1]);
-        changes_mark(changes, text_number(words[2]), words[1]);
+        mark_key(changes, database, words[1]);
+        mark_key(changes, text_number(words[2]), words[1]);
     } else {
         mark_arguments(changes, database, &command, text_is_among(words[0], "mset msetnx") ? 2 : 1);
     }
@@ -79,7 +98,8 @@ static void note_write(struct changes *changes, uint64_t database, struct logged
 
 void effects_of_command(struct changes *changes, uint64_t *database, struct stream_position position,
                         const struct view *words, size_t count) {
-    if (count == 0 || text_is_among(words[0], CHANGE_NO_KEY)) {
+    if (count == 0 || text_is_among(words[0], CHANGE_NO_KEY) ||
+        (text_is_among(words[0], "flushdb") && !key_selection_has_database(&changes->scope.source, *database))) {
         return;
     }
     if (count == 1 || text_is_among(words[0], CHANGE_UNNAMED_KEYS)) {
@@ -90,17 +110,19 @@ void effects_of_command(struct changes *changes, uint64_t *database, struct stre
     } else if (text_is_among(words[0], "select")) {
         *database = text_number(words[1]);
     } else {
-        changes->writes += text_is_among(words[0], "del unlink hdel") ? 0 : 1;
+        changes->has_touched_scope = false;
         note_write(changes, *database, (struct logged_command){position, words, count, 0, false});
+        changes->writes += changes->has_touched_scope && !text_is_among(words[0], "del unlink hdel") ? 1 : 0;
     }
 }
 
 void effects_of_notification(struct changes *changes, struct view channel, struct view key) {
     struct view event = text_after(channel, "__:", ' ');
-    if (!view_equal(event, VIEW("keymiss"))) {
+    const uint64_t database = text_number(text_after(channel, "@", '_'));
+    if (!view_equal(event, VIEW("keymiss")) && enters_scope(changes, database, key)) {
         bool ends_hash = changes->follows_field_expiry && view_equal(event, VIEW("del"));
         changes->follows_field_expiry = view_equal(event, VIEW("hexpired"));
         changes->writes += ends_hash || text_is_among(event, "expired hexpired evicted") ? 0 : 1;
-        changes_mark(changes, text_number(text_after(channel, "@", '_')), key);
+        mark_key(changes, database, key);
     }
 }

@@ -1,4 +1,5 @@
-/* Finds the keys that a command in the replication stream, or a keyspace notification, has changed.
+/* Finds the keys that a command in the replication stream, or a keyspace notification, has changed. It ignores keys
+ * outside the scope of the changes, so other applications can go on writing during a cut-over.
  *
  * Every argument of an unknown command is taken for a key. Copying a key that did not change, or that does not exist,
  * only costs time, so the commands of modules and of future versions need no entry here. */

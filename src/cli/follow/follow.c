@@ -6,7 +6,7 @@
 #include "cli/import/source_primary.h"
 #include "cli/remote/topology.h"
 
-enum { CHANGES_BYTES_MAX = 512 * 1024 * 1024, BATCH_KEYS = 1000 };
+enum { BATCH_KEYS = 1000 };
 
 struct redis_follower {
     struct server_import *server;
@@ -163,6 +163,7 @@ void follow_until_cut_over(struct server_import *server) {
                                       .states = {.import = server->import, .source = &redis, .self = &follower},
                                       .updates = {.mode = MODE_WRITE}};
     changes_init(&follower.changes, CHANGES_BYTES_MAX);
+    follower.changes.scope = server->import->scope;
     server->changes = &follower.changes;
     server->after_page = after_page;
     server->self = &follower;

@@ -3,10 +3,14 @@
 #include "base/heap.h"
 #include "cli/copy/fetch.h"
 #include "cli/copy/libraries.h"
+#include "cli/copy/transcode.h"
 #include "cli/import/source_history.h"
 #include "cli/import/source_primary.h"
+#include "cli/import/source_users.h"
 #include "cli/remote/key_scan.h"
 #include "cli/remote/topology.h"
+
+#include <stdio.h>
 
 /* From this size on, replaying a key's commands is cheaper than copying it after each change. */
 enum { REPLAYED_BYTES_MIN = 8 * 1024 };
@@ -17,9 +21,18 @@ static bool is_disconnected_replica(struct remote *source) {
     return source->kind == REMOTE_REDIS && view_equal(reply_info(info, "master_link_status"), VIEW("down"));
 }
 
+static uint32_t source_database(const struct server_import *server, uint32_t database) {
+    return key_scope_source_database(&server->import->scope, database);
+}
+
+static bool find_collisions(void *self, uint32_t database, const struct view *keys, size_t count) {
+    struct import *import = self;
+    return import_find_collisions(import, key_scope_target_database(&import->scope, database), keys, count);
+}
+
 bool server_import_open(struct server_import *server, const struct address *address, const struct client_login *login) {
     struct import *import = server->import;
-    if (!remote_open_redis(&server->source, &import->job, address, login)) {
+    if (!remote_open_redis(&server->source, &import->job, address, login, "source")) {
         return false;
     }
     if (is_disconnected_replica(&server->source)) {
@@ -29,13 +42,46 @@ bool server_import_open(struct server_import *server, const struct address *addr
                         address->text);
     }
     import->copier.expiry_tolerance_ms = server->source.has_expiry_times ? 0 : 1000;
-    if (!import_begin(import, address->text)) {
+    if (!import_open_target(import) || !import_begin(import, IMPORT_MARKER_KEY, address->text)) {
+        return false;
+    }
+    if (import_may_collide(import) && !(key_scan(&server->source, import->scope.source, find_collisions, import) &&
+                                        import_expect_no_collisions(import))) {
         return false;
     }
     if (server->source.kind == REMOTE_REDIS) {
         import_advise_mode(import);
     }
-    return (import->resumes && !import->replaces) || source_history_start(server);
+    if (import_writes(import)) {
+        source_users_copy(import, &server->source);
+    }
+    return job_ok(&import->job) && ((import->resumes && !import->replaces) || source_history_start(server));
+}
+
+/* An export makes all of its scope equal to Gramme, so it keeps no record of the keys that it has written. */
+bool server_export_open(struct server_import *server, const struct address *address, const struct client_login *login) {
+    struct import *import = server->import;
+    char cluster[64];
+    if (!remote_open_gramme(&server->source, &import->job, address) ||
+        !remote_open_redis(&import->target, &import->job, &import->target_address, login, "target")) {
+        return false;
+    }
+    const struct view id =
+        reply_item(remote_ask(&server->source, NULL, 0, WORDS(VIEW("CONFIG"), VIEW("GET"), VIEW("cluster-id"))), 1)
+            ->text;
+    (void)snprintf(cluster, sizeof(cluster), "%.*s", (int)id.size, (const char *)id.data);
+    import->uses_notifications = true; /* which cannot be replayed */
+    import->copier.expiry_tolerance_ms = import->target.has_expiry_times ? 0 : 1000;
+    if (!import_begin(import, EXPORT_MARKER_KEY, cluster)) {
+        return false;
+    }
+    marker_own_all(&import->marker);
+    return !import_may_collide(import) ||
+           job_fail(&import->job,
+                    "%s already has keys%s, so nothing was exported. With --replace, the export overwrites them, and "
+                    "deletes those that Gramme lacks",
+                    import->target_address.text,
+                    key_scope_is_limited(&import->scope) ? " of that prefix or database" : "");
 }
 
 /* Asking all primaries of a Redis Cluster for each batch would be slow, and their data is replaced only with a new
@@ -50,13 +96,16 @@ void server_import_check_batch(struct server_import *server) {
 static void copy_batch(struct server_import *server, struct pass *pass, uint32_t database, struct key_copy *copies,
                        size_t count) {
     struct changes *changes = server->changes;
-    struct pipeline pipeline = {.database = database};
+    struct pipeline pipeline = {.database = source_database(server, database)};
     bool replays = changes != NULL && !server->import->uses_notifications;
     uint64_t replayed_bytes = replays ? REPLAYED_BYTES_MIN : FETCH_NO_POSITIONS;
     for (size_t i = 0; changes != NULL && i < count; i++) {
         changes_begin_copy(changes, database, copies[i].key, copies[i].estimated_bytes >= replayed_bytes);
     }
     fetch_values(&server->source, &pipeline, copies, count, replayed_bytes);
+    if (server->source.kind == REMOTE_GRAMME) {
+        transcode_copies(&server->source, &server->import->target, pipeline.database, copies, count, &pipeline.arena);
+    }
     server_import_check_batch(server);
     copier_run(&server->import->copier, pass, database, copies, count);
     for (size_t i = 0; replays && i < count; i++) {
@@ -72,7 +121,8 @@ static void copy_batch(struct server_import *server, struct pass *pass, uint32_t
 
 bool server_import_keys(struct server_import *server, struct pass *pass, uint32_t database, const struct view *keys,
                         size_t count) {
-    struct key_copy *copies = fetch_sizes(&server->source, database, keys, count);
+    struct key_copy *copies = fetch_sizes(&server->source, source_database(server, database), keys, count);
+    server->used_databases |= database < DATABASE_COUNT ? 1U << database : 0;
     for (size_t done = 0; done < count && job_ok(&server->import->job);) {
         size_t batch = fetch_batch_count(copies + done, count - done);
         copy_batch(server, pass, database, copies + done, batch);
@@ -82,10 +132,14 @@ bool server_import_keys(struct server_import *server, struct pass *pass, uint32_
     return job_ok(&server->import->job);
 }
 
-static bool take_source_page(void *self, uint32_t database, const struct view *keys, size_t count) {
-    struct server_import *server = self;
+static bool take_page(struct server_import *server, uint32_t database, const struct view *keys, size_t count) {
     return server_import_keys(server, &server->import->pass, database, keys, count) &&
            (server->after_page == NULL || server->after_page(server->self));
+}
+
+static bool take_source_page(void *self, uint32_t database, const struct view *keys, size_t count) {
+    struct server_import *server = self;
+    return take_page(server, (uint32_t)key_scope_target_database(&server->import->scope, database), keys, count);
 }
 
 /* A Redis Cluster has only database 0, and other servers may have fewer than Gramme. */
@@ -115,13 +169,13 @@ static bool take_absent_keys(struct import *import, struct pass *pass, uint32_t 
 
 uint64_t server_import_compare(struct server_import *server, uint32_t database, const struct view *keys, size_t count) {
     struct pass pass = {.mode = MODE_COMPARE};
-    if (!source_has_database(&server->source, database)) {
+    if (!source_has_database(&server->source, source_database(server, database))) {
         take_absent_keys(server->import, &pass, database, keys, count);
         return pass.different;
     }
-    struct key_copy *copies = fetch_sizes(&server->source, database, keys, count);
+    struct key_copy *copies = fetch_sizes(&server->source, source_database(server, database), keys, count);
     for (size_t done = 0; done < count && job_ok(&server->import->job);) {
-        struct pipeline pipeline = {.database = database};
+        struct pipeline pipeline = {.database = source_database(server, database)};
         size_t batch = fetch_batch_count(copies + done, count - done);
         fetch_values(&server->source, &pipeline, copies + done, batch, FETCH_NO_POSITIONS);
         copier_run(&server->import->copier, &pass, database, copies + done, batch);
@@ -134,16 +188,19 @@ uint64_t server_import_compare(struct server_import *server, uint32_t database, 
 
 static size_t find_missing(struct server_import *server, uint32_t database, const struct view *keys, size_t count,
                            struct view *ret_missing) {
-    struct pipeline pipeline = {.database = database};
+    struct pipeline pipeline = {.database = source_database(server, database)};
     size_t missing_count = 0;
     for (size_t i = 0; i < count; i++) {
-        pipeline_request(&pipeline, REQUEST_READ, keys[i]);
-        pipeline_command(&pipeline, WORDS(VIEW("EXISTS"), keys[i]));
+        if (!copier_is_foreign(&server->import->copier, database, keys[i])) {
+            pipeline_request(&pipeline, REQUEST_READ, keys[i]);
+            pipeline_command(&pipeline, WORDS(VIEW("EXISTS"), keys[i]));
+        }
     }
     remote_run(&server->source, &pipeline);
-    for (size_t i = 0; i < count && remote_expect(&server->source, pipeline.requests[i].reply, "EXISTS"); i++) {
+    for (size_t i = 0; i < pipeline.count && remote_expect(&server->source, pipeline.requests[i].reply, "EXISTS");
+         i++) {
         if (pipeline.requests[i].reply->integer == 0) {
-            ret_missing[missing_count++] = keys[i];
+            ret_missing[missing_count++] = pipeline.requests[i].key;
         }
     }
     pipeline_release(&pipeline);
@@ -152,13 +209,13 @@ static size_t find_missing(struct server_import *server, uint32_t database, cons
 
 static bool take_target_page(void *self, uint32_t database, const struct view *keys, size_t count) {
     struct server_import *server = self;
-    if (!source_has_database(&server->source, database)) {
+    if (!source_has_database(&server->source, source_database(server, database))) {
         return source_history_check(server) &&
                take_absent_keys(server->import, &server->import->pass, database, keys, count);
     }
     struct view *extra = heap_take(count * sizeof(*extra));
     size_t extra_count = find_missing(server, database, keys, count, extra);
-    bool goes_on = take_source_page(server, database, extra, extra_count);
+    bool goes_on = take_page(server, database, extra, extra_count);
     heap_give(extra);
     return goes_on;
 }
@@ -183,8 +240,11 @@ bool server_import_pass(void *self) {
     bool compares = import->pass.mode == MODE_COMPARE || import->pass.mode == MODE_REPAIR;
     source_history_check(server);
     server_import_libraries(server, &import->pass);
-    return key_scan(&server->source, take_source_page, server) &&
-           (!compares || key_scan(&import->target, take_target_page, server)) && source_history_check(server);
+    const bool is_complete = key_scan(&server->source, import->scope.source, take_source_page, server) &&
+                             (!compares || key_scan(&import->target, import->scope.target, take_target_page, server)) &&
+                             source_history_check(server);
+    import->copier.doubts_own_keys &= !is_complete;
+    return is_complete;
 }
 
 static void show_progress(void *self) {

@@ -1,11 +1,30 @@
 #include "cli/import/import.h"
 
+#include "base/heap.h"
 #include "cli/remote/key_scan.h"
 #include "cli/remote/topology.h"
 #include "cli/cluster/wait_healthy.h"
+#include "ring/database.h"
 
-/* A marker of format 1 is only the source's name. */
-#define MARKER_FORMAT_2 "gramme-import 2"
+#include <inttypes.h>
+
+enum { COLLISIONS_NAMED_MAX = 10 };
+
+struct import *import_new(const struct command *command, const char *target_name) {
+    struct import *import = heap_take_zeroed(sizeof(*import));
+    import->job =
+        (struct job){.command = command, .unit = "key", .target_name = target_name, .timeout_s = JOB_TIMEOUT_S_DEFAULT};
+    import->target_address = address_default();
+    import->copier.job = &import->job;
+    import->copier.target = &import->target;
+    return import;
+}
+
+void import_free(struct import *import) {
+    remote_close(&import->target);
+    marker_release(&import->marker);
+    heap_give(import);
+}
 
 static bool stop_at_first_key(void *self, uint32_t database, const struct view *keys, size_t count) {
     (void)self, (void)database, (void)keys, (void)count;
@@ -17,60 +36,79 @@ bool import_writes(const struct import *import) {
 }
 
 void import_announce_resumption(struct import *import) {
-    job_print(&import->job, "continuing an interrupted import");
+    job_print(&import->job, "continuing an interrupted %s", import->job.command->name);
     import->copier.losses.need_consent = true;
+    import->copier.doubts_own_keys = true;
 }
 
-static bool check_target(struct import *import) {
+bool import_open_target(struct import *import) {
+    return import->goal == GOAL_CHECK || remote_open_gramme(&import->target, &import->job, &import->target_address);
+}
+
+bool import_begin(struct import *import, const char *marker_key, const char *source_name) {
     struct remote *target = &import->target;
-    const struct resp_reply *marker = remote_ask(target, NULL, 0, WORDS(VIEW("GET"), VIEW(IMPORT_MARKER_KEY)));
-    struct view history = marker->text;
-    const bool has_history = view_equal(view_take_until(&history, '\n'), VIEW(MARKER_FORMAT_2));
-    import->resumes = view_equal(has_history ? view_take_until(&history, '\n') : marker->text, import->source_name);
-    buffer_append_view(&import->history, import->resumes ? history : VIEW(""));
-    if (!remote_expect(target, marker, "GET")) {
-        return false;
+    if (!import_writes(import)) {
+        return true;
     }
-    /* The interrupted process may have left writes in flight. */
-    target->writes_in_doubt += marker->kind == RESP_REPLY_NULL ? 0 : 1;
-    import->target_had_keys = import->resumes || !key_scan(target, stop_at_first_key, NULL);
+    marker_init(&import->marker, target, marker_key, view_of_string(source_name), &import->scope);
+    import->copier.marker = &import->marker;
+    import->copier.may_delete = true;
+    import->resumes = marker_load(&import->marker);
+    import->target_had_keys = import->resumes || !key_scan(target, import->scope.target, stop_at_first_key, NULL);
+    if (import->replaces) {
+        marker_own_all(&import->marker);
+    }
     if (import->resumes) {
+        target->writes_in_doubt++; /* the interrupted process may have left writes in flight */
         import_announce_resumption(import);
-    } else if (import->target_had_keys && !import->replaces) {
-        return job_fail(
-            &import->job,
-            "%s already has keys, so nothing was imported. With --replace, an import overwrites keys of the "
-            "same name, and an import from a server also deletes all other keys",
-            import->target_address.text);
     }
     return job_ok(&import->job);
 }
+
+/* ---- collisions ---- */
+
+bool import_may_collide(const struct import *import) {
+    return import->target_had_keys && !import->resumes && !import->replaces;
+}
+
+bool import_find_collisions(struct import *import, uint64_t database, const struct view *keys, size_t count) {
+    struct pipeline pipeline = {.database = (uint32_t)database};
+    for (size_t i = 0; i < count && database < DATABASE_COUNT; i++) {
+        pipeline_request(&pipeline, REQUEST_READ, keys[i]);
+        pipeline_command(&pipeline, WORDS(VIEW("EXISTS"), keys[i]));
+    }
+    (void)remote_run(&import->target, &pipeline);
+    for (size_t i = 0; i < pipeline.count; i++) {
+        const struct resp_reply *reply = pipeline.requests[i].reply;
+        /* ERR is for a name that Gramme cannot have, which the copy reports. */
+        if (!reply_has_code(reply, "ERR") && remote_expect(&import->target, reply, "EXISTS") && reply->integer > 0 &&
+            ++import->collisions <= COLLISIONS_NAMED_MAX) {
+            job_notify(&import->job, "%s in database %" PRIu64 " exists on both sides", quote(keys[i]).text, database);
+        }
+    }
+    pipeline_release(&pipeline);
+    return job_ok(&import->job);
+}
+
+bool import_expect_no_collisions(struct import *import) {
+    import->target_had_keys = false;
+    return import->collisions == 0
+               ? job_ok(&import->job)
+               : job_fail(&import->job,
+                          "%s already has keys of the same name (%" PRIu64 "), so nothing was imported. --database "
+                          "with --into-database keeps them apart. --replace overwrites them, and with a server as the "
+                          "source also deletes all other keys, or those that --prefix and --database select",
+                          import->target_address.text, import->collisions);
+}
+
+/* ---- passes ---- */
 
 void import_mark(struct import *import) {
     if (import->set_marker != NULL) {
         import->set_marker(import->self, true);
     } else if (import_writes(import)) {
-        struct buffer marker = {0};
-        const bool has_history = buffer_size(&import->history) > 0;
-        buffer_append_view(&marker, has_history ? VIEW(MARKER_FORMAT_2 "\n") : VIEW(""));
-        buffer_append_view(&marker, import->source_name);
-        if (has_history) {
-            buffer_append_byte(&marker, '\n');
-            buffer_append_view(&marker, buffer_view(&import->history));
-        }
-        const struct resp_reply *reply =
-            remote_ask(&import->target, NULL, 0, WORDS(VIEW("SET"), VIEW(IMPORT_MARKER_KEY), buffer_view(&marker)));
-        remote_expect(&import->target, reply, "SET");
-        buffer_release(&marker);
+        marker_store(&import->marker);
     }
-}
-
-bool import_begin(struct import *import, const char *source_name) {
-    import->source_name = view_of_string(source_name);
-    import->copier.job = &import->job;
-    import->copier.target = &import->target;
-    return import->goal == GOAL_CHECK || (remote_open_gramme(&import->target, &import->job, &import->target_address) &&
-                                          (!import_writes(import) || check_target(import)));
 }
 
 void import_advise_mode(struct import *import) {
@@ -100,6 +138,10 @@ static bool wait_until_healthy(struct import *import) {
 }
 
 bool import_settle(struct import *import) {
+    if (import->target.kind != REMOTE_GRAMME) {
+        import->settled_doubts = import->target.writes_in_doubt;
+        return job_ok(&import->job);
+    }
     job_print(&import->job, "waiting until all members of Gramme are up and in sync");
     if (wait_until_healthy(import) && import_has_doubts(import)) {
         /* A node that was paused runs the commands in its sockets only now. A write that reached only one replica
@@ -136,11 +178,10 @@ void import_run_passes(struct import *import, bool (*run_pass)(void *self), void
 }
 
 bool import_unmark(struct import *import) {
-    struct remote *target = &import->target;
     if (import->set_marker != NULL) {
         import->set_marker(import->self, false);
     } else if (import_writes(import) && job_ok(&import->job)) {
-        remote_expect(target, remote_ask(target, NULL, 0, WORDS(VIEW("DEL"), VIEW(IMPORT_MARKER_KEY))), "DEL");
+        marker_remove(&import->marker);
     }
     return job_ok(&import->job);
 }

@@ -1,8 +1,8 @@
-/* What the ways of importing share: their options, and the rules for writing to the target.
+/* What the ways of importing share: their options, and the rules for writing to the target. An export to a server is
+ * an import with Gramme as its source.
  *
- * An import replaces keys, so it refuses a target that has any, unless they come from an unfinished import of the same
- * source. IMPORT_MARKER_KEY names that source and has the `history` (docs/internals/import.md). It is the only state
- * that outlives the process. */
+ * An import refuses a target that has a key of the same name as one of the source, unless it comes from an unfinished
+ * import of that source. A marker (copy/marker.h) tells which those are. */
 #ifndef GRAMME_CLI_IMPORT_IMPORT_H
 #define GRAMME_CLI_IMPORT_IMPORT_H
 
@@ -20,9 +20,10 @@ struct import {
     bool uses_notifications;
     bool is_quick;
     bool trusts_replica;
+    bool copies_users;
     bool resumes; /* an interrupted import of the same source */
-    struct view source_name;
-    struct buffer history; /* see source_history.h; empty for a file */
+    struct key_scope scope;
+    struct marker marker;
     struct address target_address;
     struct remote target;
     struct copier copier;
@@ -30,14 +31,26 @@ struct import {
     /* If set, it replaces the marker key. It is called with `true` before the first write, and `false` at the end. */
     void (*set_marker)(void *self, bool is_unfinished);
     void *self;
-    bool target_had_keys;
+    bool target_had_keys; /* that the import may have to overwrite or delete */
+    uint64_t collisions;
     uint64_t settled_doubts; /* how many of the target's writes in doubt can no longer take effect */
 };
 
+/* Starts with the goal GOAL_CHECK, the default node, and all keys. */
+struct import *import_new(const struct command *command, const char *target_name);
+void import_free(struct import *import);
 bool import_writes(const struct import *import);
-/* Connects to the target unless the goal needs none, and checks it if the goal writes. Borrows the name. */
-bool import_begin(struct import *import, const char *source_name);
-/* Clients may have written to the target since the interruption, so a terminal is asked before the first loss. */
+/* Connects to Gramme as the target, unless the goal needs none. */
+bool import_open_target(struct import *import);
+/* Looks for a marker and for keys in the open target, if the goal writes. `marker_key` is as for marker_init(). */
+bool import_begin(struct import *import, const char *marker_key, const char *source_name);
+/* If so, pass the names of all keys of the source to import_find_collisions(), and then call
+ * import_expect_no_collisions(), before the first write. */
+bool import_may_collide(const struct import *import);
+/* Names those of the keys that the target has. Returns job_ok(). */
+bool import_find_collisions(struct import *import, uint64_t database, const struct view *keys, size_t count);
+bool import_expect_no_collisions(struct import *import);
+/* Clients may have written to the target since the interruption, so a loss needs consent. */
 void import_announce_resumption(struct import *import);
 /* Recommends `redis-mode single` on standard error, if the goal writes and the target looks like a cluster. Call it
  * after import_begin(), unless the source is known to be a cluster too. */

@@ -1,4 +1,3 @@
-#include "base/heap.h"
 #include "cli/dynamodb/aws_client.h"
 #include "cli/dynamodb/live_table.h"
 #include "cli/dynamodb/read_limit.h"
@@ -6,43 +5,21 @@
 #include "cli/follow/follow.h"
 #include "cli/import/from_file.h"
 #include "cli/import/misplaced_url.h"
-#include "cli/import/source_url.h"
+#include "cli/import/redis_endpoint.h"
 #include "cli/remote/topology.h"
 
 #include <stdlib.h>
 #include <sys/stat.h>
 
 enum {
-    SOURCE_USER,
-    SOURCE_PASSWORD_FILE,
-    SOURCE_CA,
-    SOURCE_CERT,
-    SOURCE_KEY,
-    SOURCE_TABLE,
+    SOURCE,
+    SCOPE = SOURCE + ENDPOINT_OPTION_COUNT,
+    SOURCE_TABLE = SCOPE + SCOPE_OPTION_COUNT,
     READ_LIMIT,
     TABLE,
     TIMEOUT,
     LOGIN
 };
-
-struct source {
-    const char *word; /* the argument that is its URL, or NULL */
-    const char *problem;
-    bool accepts_any_name;
-    struct source_url url;
-    struct client_login login;
-};
-
-/* Runs before any argument can appear in a message. */
-static void take_urls(int argc, char **argv, struct source *source) {
-    for (int i = 1; i < argc; i++) {
-        if (source->word == NULL && strstr(argv[i], "://") != NULL) {
-            source->word = argv[i];
-            source->problem = source_url_parse(argv[i], &source->url);
-        }
-        source_url_mask(argv[i]);
-    }
-}
 
 /* Returns NULL, or why the flags do not go together. */
 static const char *take_flags(int *argc, char **argv, struct import *import) {
@@ -51,6 +28,8 @@ static const char *take_flags(int *argc, char **argv, struct import *import) {
     bool follows = options_take_flag(argc, argv, "--follow");
     import->replaces = options_take_flag(argc, argv, "--replace");
     import->copier.losses.are_wanted = import->replaces;
+    import->copier.losses.has_consent = options_take_flag(argc, argv, "--yes");
+    import->copies_users = options_take_flag(argc, argv, "--users");
     import->uses_notifications = options_take_flag(argc, argv, "--scan");
     import->is_quick = options_take_flag(argc, argv, "--quick");
     import->trusts_replica = options_take_flag(argc, argv, "--trust-replica");
@@ -59,8 +38,8 @@ static const char *take_flags(int *argc, char **argv, struct import *import) {
     if (checks && (verifies || follows)) {
         return "--check cannot be used with --verify or --follow";
     }
-    if (import->replaces && !follows && (checks || verifies)) {
-        return "--check and --verify write nothing, so they cannot be used with --replace";
+    if ((import->replaces || import->copies_users) && !follows && (checks || verifies)) {
+        return "--check and --verify write nothing, so they cannot be used with --replace or --users";
     }
     if (import->is_quick && (!follows || verifies || import->uses_notifications)) {
         return "--quick needs --follow, and cannot be used with --verify or --scan";
@@ -68,59 +47,14 @@ static const char *take_flags(int *argc, char **argv, struct import *import) {
     return NULL;
 }
 
-static int read_source_login(const struct command *command, const struct option *options, struct source *source) {
-    const struct client_tls_files files = {options[SOURCE_CA].value, options[SOURCE_CERT].value,
-                                           options[SOURCE_KEY].value};
-    struct source_url *url = &source->url;
-    char problem[CLIENT_TLS_PROBLEM_SIZE];
-    if (options[SOURCE_PASSWORD_FILE].value != NULL && url->password[0] != '\0') {
-        return command_usage_error(command, "both the URL and --source-password-file give a password. A single word "
-                                            "before the @ is a password; name a user with --source-user");
-    }
-    if (options[SOURCE_PASSWORD_FILE].value != NULL &&
-        login_read_password(command, options[SOURCE_PASSWORD_FILE].value, url->password) != EXIT_CODE_OK) {
-        return EXIT_CODE_FAILURE;
-    }
-    const char *user = options[SOURCE_USER].value != NULL ? options[SOURCE_USER].value : url->user;
-    const char *password = url->password[0] != '\0' ? url->password : getenv("REDISCLI_AUTH");
-    source->login.user = user[0] != '\0' && strcmp(user, "default") != 0 ? user : NULL;
-    source->login.password = password != NULL && password[0] != '\0' ? password : NULL;
-    if (source->login.user != NULL && source->login.password == NULL) {
-        return command_usage_error(command, "the source's user needs a password: use --source-password-file FILE");
-    }
-    if ((files.certificate == NULL) != (files.key == NULL)) {
-        return command_usage_error(command, "--source-cert and --source-key must be used together");
-    }
-    if (source->accepts_any_name && files.authority == NULL) {
-        return command_usage_error(command, "--source-any-name needs --source-ca, because anyone can get a certificate "
-                                            "from a public authority");
-    }
-    if ((url->uses_tls || files.authority != NULL || files.certificate != NULL) &&
-        (source->login.trust = client_trust_new(&files, problem)) == NULL) {
-        return command_fail(command, "%s", problem);
-    }
-    if (source->login.trust != NULL) {
-        client_trust_set_server(source->login.trust,
-                                source->accepts_any_name ? TLS_SERVER_SOURCE_OF_ANY_NAME : TLS_SERVER_SOURCE);
-    }
-    return EXIT_CODE_OK;
-}
-
-static int run_from_server(struct import *import, const struct option *options, struct source *source) {
-    const struct command *command = import->job.command;
+static int run_from_server(struct import *import, const struct option *options, struct redis_endpoint *source) {
     struct server_import server = {.import = import};
-    int code = source->problem != NULL ? command_usage_error(command, "%s", source->problem)
-                                       : read_source_login(command, options, source);
-    if (code != EXIT_CODE_OK) {
-        return code;
-    }
-    if (server_import_open(&server, &source->url.address, &source->login)) {
+    import->job.exit_code = redis_endpoint_read(source, import->job.command, &options[SOURCE]);
+    if (job_ok(&import->job) && server_import_open(&server, &source->url.address, &source->login)) {
         (import->goal == GOAL_FOLLOW ? follow_until_cut_over : server_import_once)(&server);
     }
     server_import_close(&server);
-    if (source->login.trust != NULL) {
-        client_trust_free(source->login.trust);
-    }
+    redis_endpoint_release(source);
     return import->job.exit_code;
 }
 
@@ -135,18 +69,19 @@ static int run_into_table(struct import *import, const char *table, const char *
     return import->job.exit_code;
 }
 
-static int run_from_dynamodb(struct import *import, const struct option *options, const struct source *source) {
+static int run_from_dynamodb(struct import *import, const struct option *options, const struct redis_endpoint *source) {
     const char *table = options[TABLE].value;
-    const char *authority = options[SOURCE_CA].value != NULL ? options[SOURCE_CA].value : getenv("AWS_CA_BUNDLE");
+    const char *authority =
+        options[SOURCE + ENDPOINT_CA].value != NULL ? options[SOURCE + ENDPOINT_CA].value : getenv("AWS_CA_BUNDLE");
     bool is_for_redis = import->goal == GOAL_CHECK || import->is_quick || import->uses_notifications ||
-                        import->trusts_replica || source->accepts_any_name;
-    for (int i = SOURCE_USER; i <= SOURCE_KEY; i++) {
-        is_for_redis |= i != SOURCE_CA && options[i].value != NULL;
+                        import->trusts_replica || import->copies_users || source->accepts_any_name;
+    for (int i = 0; i < ENDPOINT_OPTION_COUNT; i++) {
+        is_for_redis |= i != ENDPOINT_CA && options[SOURCE + i].value != NULL;
     }
     if (is_for_redis || table == NULL || strpbrk(source->word, "@?") != NULL) {
         return command_usage_error(import->job.command,
                                    "a DynamoDB endpoint needs --table NAME. It takes neither credentials in the URL, "
-                                   "nor --check, --scan, --quick or the options for logging in to Redis");
+                                   "nor --check, --scan, --quick, --users or the options for logging in to Redis");
     }
     struct live_source live = {.table = options[SOURCE_TABLE].value != NULL ? options[SOURCE_TABLE].value : table};
     if (!option_number(import->job.command, &options[READ_LIMIT], 1, READ_LIMIT_MAX, &live.read_units_per_s)) {
@@ -167,13 +102,11 @@ static bool is_folder(const char *path) {
     return stat(path, &status) == 0 && S_ISDIR(status.st_mode);
 }
 
-static int run_from_file(struct import *import, const struct option *options, const struct source *source,
+static int run_from_file(struct import *import, const struct option *options, const struct redis_endpoint *source,
                          const char *path) {
     const char *misplaced = import->goal == GOAL_FOLLOW ? "--follow" : import->uses_notifications ? "--scan" : NULL;
-    misplaced = import->trusts_replica ? "--trust-replica" : source->accepts_any_name ? "--source-any-name" : misplaced;
-    for (int i = SOURCE_USER; i <= SOURCE_KEY; i++) {
-        misplaced = options[i].value != NULL ? options[i].name : misplaced;
-    }
+    misplaced = import->trusts_replica ? "--trust-replica" : import->copies_users ? "--users" : misplaced;
+    misplaced = misplaced != NULL ? misplaced : redis_endpoint_find_option(source, &options[SOURCE]);
     if (misplaced != NULL) {
         return command_usage_error(import->job.command, "%s needs a running server as the source: redis://HOST:PORT",
                                    misplaced);
@@ -190,22 +123,18 @@ static int run_from_file(struct import *import, const struct option *options, co
 
 static int parse_and_run(struct import *import, int argc, char **argv) {
     const struct command *command = import->job.command;
-    struct option options[] = {{"--source-user", NULL},
-                               {"--source-password-file", NULL},
-                               {"--source-ca", NULL},
-                               {"--source-cert", NULL},
-                               {"--source-key", NULL},
+    struct option options[] = {ENDPOINT_OPTIONS("source"),
+                               SCOPE_OPTIONS,
                                {"--source-table", NULL},
                                {"--read-limit", NULL},
                                {"--table", NULL},
                                {"--timeout", NULL},
                                LOGIN_OPTIONS,
                                {NULL, NULL}};
-    struct source source = {0};
+    struct redis_endpoint source = {.role = "source"};
     const char *words[2] = {NULL};
     size_t count;
-    take_urls(argc, argv, &source);
-    source.accepts_any_name = options_take_flag(&argc, argv, "--source-any-name");
+    redis_endpoint_take(&source, &argc, argv);
     const char *conflict = take_flags(&argc, argv, import);
     enum options_status status = options_parse(command, options, argc, argv, words, 2, &count);
     if (status != OPTIONS_OK) {
@@ -226,8 +155,12 @@ static int parse_and_run(struct import *import, int argc, char **argv) {
     if (words[0] == source.word && misplaced_url_refuse(command, words[0], options[TABLE].value != NULL)) {
         return EXIT_CODE_USAGE;
     }
-    if (!option_number(command, &options[TIMEOUT], 1, JOB_TIMEOUT_S_MAX, &import->job.timeout_s)) {
+    if (!option_number(command, &options[TIMEOUT], 1, JOB_TIMEOUT_S_MAX, &import->job.timeout_s) ||
+        !key_scope_read(command, &options[SCOPE], &import->scope)) {
         return EXIT_CODE_USAGE;
+    }
+    if (options[TABLE].value != NULL && key_scope_is_limited(&import->scope)) {
+        return command_usage_error(command, "--prefix and --database choose keys, and cannot be used with --table");
     }
     int code = login_read(command, words[1], &options[LOGIN], &import->target_address);
     if (code != EXIT_CODE_OK) {
@@ -241,13 +174,9 @@ static int parse_and_run(struct import *import, int argc, char **argv) {
 }
 
 static int run_import(const struct command *command, int argc, char **argv) {
-    struct import *import = heap_take_zeroed(sizeof(*import));
-    import->job = (struct job){.command = command, .unit = "key", .timeout_s = JOB_TIMEOUT_S_DEFAULT};
-    import->target_address = address_default();
+    struct import *import = import_new(command, "Gramme");
     int code = parse_and_run(import, argc, argv);
-    remote_close(&import->target);
-    buffer_release(&import->history);
-    heap_give(import);
+    import_free(import);
     return code;
 }
 
@@ -260,9 +189,9 @@ const struct command command_import = {
     .summary = "copy data from Redis, Valkey or DynamoDB, or from their files",
     .help = "Copies all databases into Gramme, with TTLs, groups and functions, and names\n"
             "everything that Gramme cannot store. If an import is interrupted, run the same\n"
-            "command again. Keep other clients from writing to Gramme until it has finished.\n"
-            "A continued import names what it deletes or overwrites in Gramme, and asks first\n"
-            "on a terminal.\n"
+            "command again. Keys of other applications stay, and the import refuses only if\n"
+            "it has a key of the same name. It asks before it deletes or overwrites what a\n"
+            "client may have written. Without a terminal, the answer is no.\n"
             "\n"
             "  SOURCE       an RDB file such as dump.rdb, or a URL\n"
             "  URL          redis://[[USER]:PASSWORD@]HOST[:PORT], or rediss:// for TLS; of a\n"
@@ -273,25 +202,23 @@ const struct command command_import = {
             "               import items into this DynamoDB table; see below\n"
             "  --check      only read the source, and name what cannot be imported\n"
             "  --verify     only compare, and name the keys that differ\n"
-            "  --replace    import although Gramme has keys. Keys of the same name are\n"
-            "               overwritten. With a URL, all other keys are deleted.\n"
+            "  --replace    overwrite keys of the same name. With a URL, also delete all\n"
+            "               other keys, or those that --prefix and --database select.\n"
+            "  --yes        answer yes to the import's question\n"
+            "  --users      also create the source's users that Gramme lacks\n"
             "  --follow     keep applying the source's changes, and show the lag. To cut\n"
             "               over, stop the writers and press Enter, or send SIGUSR1. The\n"
             "               import then compares all keys, and ends once they are equal.\n"
             "  --scan       follow keyspace notifications, for hosts that forbid PSYNC\n"
             "  --quick      cut over without comparing, unless the import saw a fault\n"
-            "  --timeout S  give up when a server has failed for S seconds (default: 300)\n"
-            "\n"
-            "With --table NAME, it reads a downloaded DynamoDB export, full or incremental,\n"
-            "into that table, which must exist. FOLDER is the export's folder or one above\n"
-            "it. Files without a manifest work too, plain or gzipped, with a line such as\n"
-            "{\"Item\": {\"id\": {\"N\": \"7\"}}} for each item.\n"
+            "  --timeout S  give up when a server has failed for S seconds (default: 300)\n" SCOPE_HELP "\n"
+            "With --table NAME, it reads a downloaded DynamoDB export, or files of items,\n"
+            "into that table, which must exist.\n"
             "\n"
             "With an ENDPOINT such as https://dynamodb.eu-west-1.amazonaws.com, it copies a\n"
             "live table, and creates it if necessary. --follow, --verify, --replace and\n"
-            "--source-ca work as for a URL. Credentials come from AWS_ACCESS_KEY_ID,\n"
-            "AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN, or from AWS_PROFILE in ~/.aws,\n"
-            "which may have a credential_process.\n"
+            "--source-ca work as for a URL. Credentials come from the AWS_ variables in the\n"
+            "environment, or from ~/.aws.\n"
             "\n"
             "  --source-table NAME          the table's name at the source, if that differs\n"
             "  --read-limit UNITS           use at most this many of the source's read\n"
@@ -300,16 +227,9 @@ const struct command command_import = {
             "Options for a URL:\n"
             "\n"
             "  --trust-replica              if the source is a replica, do not ask its\n"
-            "                               primary whether it has every write\n"
-            "  --source-user NAME           log in to the source as this user\n"
-            "  --source-password-file FILE  read its password from FILE instead of the URL or\n"
-            "                               the environment variable REDISCLI_AUTH\n"
-            "  --source-ca FILE             the certificate authority to trust\n"
-            "  --source-any-name            accept that authority's certificates whichever\n"
-            "                               host they name, as redis-cli does\n"
-            "  --source-cert FILE           a client certificate, if the source requires one\n"
-            "  --source-key FILE            the private key of that certificate\n" LOGIN_HELP "\n"
-            "Exit codes: 0 success, 1 failure, or something differs or cannot be imported, 2\n"
-            "usage error, 4 a server is unreachable at the start.\n",
+            "                               primary whether it has every write\n" ENDPOINT_HELP("source") LOGIN_HELP
+    "\n"
+    "Exit codes: 0 success, 1 failure, or something differs or cannot be imported, 2\n"
+    "usage error, 4 a server is unreachable at the start.\n",
     .run = run_import,
 };

@@ -108,12 +108,17 @@ static bool continues_all(struct view now, struct view before) {
 
 static bool has_lost_nothing(const struct server_import *server, const struct source_state *now) {
     const struct stream_position read = server->checked_position;
-    return continues_all(buffer_view(&now->history), buffer_view(&server->import->history)) ||
+    return continues_all(buffer_view(&now->history), buffer_view(&server->import->marker.history)) ||
            (read.history != 0 && now->origin.history == read.history && now->origin.offset > read.offset);
 }
 
 static bool are_keys_equal(void *server, uint32_t database, const struct view *keys, size_t count) {
     return server_import_compare(server, database, keys, count) == 0;
+}
+
+static bool are_source_keys_equal(void *self, uint32_t database, const struct view *keys, size_t count) {
+    struct server_import *server = self;
+    return are_keys_equal(server, (uint32_t)key_scope_target_database(&server->import->scope, database), keys, count);
 }
 
 static bool are_libraries_equal(struct server_import *server) {
@@ -132,9 +137,10 @@ static bool are_libraries_equal(struct server_import *server) {
 static bool expect_equal_data(struct server_import *server) {
     struct import *import = server->import;
     job_print(&import->job, "the source may have restarted, so it is compared with Gramme before anything is written");
-    return (key_scan(&import->target, are_keys_equal, server) &&
-            (buffer_size(&import->history) == 0 ||
-             (are_libraries_equal(server) && key_scan(&server->source, are_keys_equal, server)))) ||
+    return (key_scan(&import->target, import->scope.target, are_keys_equal, server) &&
+            (buffer_size(&import->marker.history) == 0 ||
+             (are_libraries_equal(server) &&
+              key_scan(&server->source, import->scope.source, are_source_keys_equal, server)))) ||
            job_fail(&import->job,
                     "the source may have lost data in a restart: it differs from Gramme, which keeps its keys. Restore "
                     "the source and run the import again, or run it with --replace to make Gramme equal to the source");
@@ -143,7 +149,7 @@ static bool expect_equal_data(struct server_import *server) {
 bool source_history_start(struct server_import *server) {
     struct source_state now = {0};
     const bool is_read = read_state(&server->source, &now);
-    buffer_swap(&now.history, &server->import->history);
+    buffer_swap(&now.history, &server->import->marker.history);
     buffer_release(&now.history);
     return is_read;
 }
@@ -151,10 +157,10 @@ bool source_history_start(struct server_import *server) {
 bool source_history_check(struct server_import *server) {
     struct import *import = server->import;
     struct source_state now = {0};
-    if (import_writes(import) && read_state(&server->source, &now) &&
-        !view_equal(buffer_view(&now.history), buffer_view(&import->history)) &&
+    if (import_writes(import) && server->source.kind != REMOTE_GRAMME && read_state(&server->source, &now) &&
+        !view_equal(buffer_view(&now.history), buffer_view(&import->marker.history)) &&
         (has_lost_nothing(server, &now) || expect_equal_data(server))) {
-        buffer_swap(&now.history, &import->history);
+        buffer_swap(&now.history, &import->marker.history);
         import_mark(import);
     }
     server->checked_position = now.position;

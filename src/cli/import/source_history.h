@@ -1,6 +1,6 @@
 /* Keeps an import from copying a source's loss of data into Gramme, which may then have the only copy.
  *
- * The import's `history` names the servers that Gramme's keys came from, with one line for each shard. A shard is
+ * The marker's `history` names the servers that Gramme's keys came from, with one line for each shard. A shard is
  * continued by the same primary process, by a replica of its stream, or by such a replica after its promotion. A single
  * server is also continued by one that has loaded a snapshot from after everything that this process has read.
  *

@@ -27,7 +27,7 @@ const char *source_url_parse(const char *text, struct source_url *ret_url) {
     char address[ADDRESS_TEXT_SIZE];
     *ret_url = (struct source_url){.uses_tls = text_is_among(scheme, "rediss valkeys")};
     if ((!ret_url->uses_tls && !text_is_among(scheme, "redis valkey")) || !view_starts_with(rest, VIEW("//"))) {
-        return "the source must be a file, or a URL that starts with redis:// or rediss://";
+        return "the URL must start with redis:// or rediss://";
     }
     const char *start = text + scheme.size + strlen("://");
     const char *at = strrchr(start, '@');
@@ -35,18 +35,18 @@ const char *source_url_parse(const char *text, struct source_url *ret_url) {
     struct view password = view_of(start, at == NULL ? 0 : (size_t)(at - start));
     struct view user = text_contains(password, ":") ? view_take_until(&password, ':') : VIEW("");
     if (!percent_decode(user, ret_url->user) || !percent_decode(password, ret_url->password)) {
-        return "the user or password in the source's URL is too long, or has a zero byte";
+        return "the user or password in the URL is too long, or has a zero byte";
     }
     rest = view_of_string(at == NULL ? start : at + 1);
     struct view host = view_take_until(&rest, '/');
     if (text_contains(host, "?") || (rest.size > 0 && !view_equal(rest, VIEW("0")))) {
-        return "the source's URL must end after the port: all databases are imported";
+        return "the URL must end after the port; choose a database with --database";
     }
     bool has_port = text_contains(host, ":") && host.data[host.size - 1] != ']';
     int size =
         snprintf(address, sizeof(address), "%.*s%s", (int)host.size, (const char *)host.data, has_port ? "" : ":6379");
     bool is_valid = (size_t)size < sizeof(address) && address_parse(address, &ret_url->address);
-    return is_valid ? NULL : "the source's URL has no valid host and port";
+    return is_valid ? NULL : "the URL has no valid host and port";
 }
 
 void source_url_mask(char *text) {

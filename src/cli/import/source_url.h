@@ -1,4 +1,4 @@
-/* The URL of a source: redis[s]://[[USER]:PASSWORD@]HOST[:PORT][/0], or the same with valkey[s]. */
+/* The URL of a Redis server: redis[s]://[[USER]:PASSWORD@]HOST[:PORT][/0], or the same with valkey[s]. */
 #ifndef GRAMME_CLI_IMPORT_SOURCE_URL_H
 #define GRAMME_CLI_IMPORT_SOURCE_URL_H
 

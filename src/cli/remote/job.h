@@ -10,9 +10,10 @@ enum { JOB_TIMEOUT_S_DEFAULT = 300, JOB_TIMEOUT_S_MAX = 7 * 24 * 3600 };
 
 struct job {
     const struct command *command;
-    const char *unit;   /* what an import counts: "key" or "item" */
-    uint32_t timeout_s; /* for how long a server may fail before the job gives up */
-    int exit_code;      /* sticky */
+    const char *unit;        /* what an import counts: "key" or "item" */
+    const char *target_name; /* in messages */
+    uint32_t timeout_s;      /* for how long a server may fail before the job gives up */
+    int exit_code;           /* sticky */
     /* May be NULL. Called between requests and while waiting; must not send requests through a `struct remote`. */
     void (*on_tick)(void *self);
     void *self;

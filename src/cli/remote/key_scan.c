@@ -4,6 +4,8 @@
 
 struct scan {
     struct remote *remote;
+    struct key_selection filter;
+    struct buffer pattern;
     uint64_t generation;
     key_page_handler *handle;
     void *self;
@@ -18,7 +20,7 @@ static void handle_page(struct scan *scan, struct pipeline *pipeline, const stru
     struct view *keys = ARENA_ARRAY(&pipeline->arena, struct view, page->count);
     size_t count = 0;
     for (size_t i = 0; i < page->count; i++) {
-        if (pipeline->database != 0 || !view_equal(page->items[i].text, VIEW(IMPORT_MARKER_KEY))) {
+        if (key_selection_has(&scan->filter, pipeline->database, page->items[i].text)) {
             keys[count++] = page->items[i].text;
         }
     }
@@ -32,7 +34,9 @@ static void scan_database(struct scan *scan, struct remote_node *node, uint32_t 
     do {
         pipeline_clear(&pipeline);
         pipeline_request(&pipeline, REQUEST_READ, VIEW(""))->node = node;
-        pipeline_command(&pipeline, WORDS(VIEW("SCAN"), buffer_view(&cursor), VIEW("COUNT"), VIEW("1000")));
+        const struct view words[] = {VIEW("SCAN"), buffer_view(&cursor), VIEW("COUNT"),
+                                     VIEW("1000"), VIEW("MATCH"),        buffer_view(&scan->pattern)};
+        pipeline_command(&pipeline, words, scan->filter.prefix.size > 0 ? 6 : 4);
         remote_run(scan->remote, &pipeline);
         const struct resp_reply *reply = pipeline.requests[0].reply;
         buffer_set(&cursor, reply_item(reply, 0)->text);
@@ -47,6 +51,9 @@ static void scan_database(struct scan *scan, struct remote_node *node, uint32_t 
 /* In Gramme, scanning an empty database would read the keys of all the others. */
 static void scan_gramme_node(struct scan *scan, struct remote_node *node) {
     for (uint32_t database = 0; database < DATABASE_COUNT && goes_on(scan); database++) {
+        if (!key_selection_has_database(&scan->filter, database)) {
+            continue;
+        }
         const struct resp_reply *size = remote_ask(scan->remote, node, database, WORDS(VIEW("DBSIZE")));
         if (remote_expect(scan->remote, size, "DBSIZE") && size->integer > 0) {
             scan_database(scan, node, database);
@@ -64,17 +71,27 @@ static void scan_redis_node(struct scan *scan, struct remote_node *node) {
     for (struct view text = buffer_view(&lines); text.size > 0 && goes_on(scan);) {
         struct view line = view_take_until(&text, '\n');
         uint64_t database;
-        if (view_starts_with(line, VIEW("db")) && view_to_uint64(text_after(line, "db", ':'), &database)) {
+        if (view_starts_with(line, VIEW("db")) && view_to_uint64(text_after(line, "db", ':'), &database) &&
+            key_selection_has_database(&scan->filter, database)) {
             scan_database(scan, node, (uint32_t)database);
         }
     }
     buffer_release(&lines);
 }
 
-bool key_scan(struct remote *remote, key_page_handler *handle, void *self) {
+static void append_pattern(struct buffer *pattern, struct view prefix) {
+    for (size_t i = 0; i < prefix.size; i++) {
+        buffer_append_string(pattern, strchr("*?[]\\", prefix.data[i]) != NULL ? "\\" : "");
+        buffer_append_byte(pattern, prefix.data[i]);
+    }
+    buffer_append_byte(pattern, '*');
+}
+
+bool key_scan(struct remote *remote, struct key_selection filter, key_page_handler *handle, void *self) {
     void (*scan_node)(struct scan *, struct remote_node *) =
         remote->kind == REMOTE_GRAMME ? scan_gramme_node : scan_redis_node;
-    struct scan scan = {.remote = remote, .handle = handle, .self = self};
+    struct scan scan = {.remote = remote, .filter = filter, .handle = handle, .self = self};
+    append_pattern(&scan.pattern, filter.prefix);
     do {
         bool has_shards = false;
         scan.generation = remote->generation;
@@ -88,5 +105,6 @@ bool key_scan(struct remote *remote, key_page_handler *handle, void *self) {
             scan_node(&scan, NULL);
         }
     } while (!scan.is_stopped && job_ok(remote->job) && scan.generation != remote->generation);
+    buffer_release(&scan.pattern);
     return goes_on(&scan);
 }

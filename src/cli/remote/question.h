@@ -1,4 +1,4 @@
-/* Asks the user before a command discards data. A script is never asked, so that it keeps working. */
+/* Asks the user before a command discards data. A script cannot be asked. */
 #ifndef GRAMME_CLI_REMOTE_QUESTION_H
 #define GRAMME_CLI_REMOTE_QUESTION_H
 

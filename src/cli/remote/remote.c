@@ -167,24 +167,37 @@ bool remote_run(struct remote *remote, struct pipeline *pipeline) {
     return job_ok(remote->job);
 }
 
-const struct resp_reply *remote_ask(struct remote *remote, struct remote_node *node, uint32_t database,
+static const struct resp_reply *ask(struct remote *remote, struct remote_node *node, uint32_t database, struct view key,
                                     const struct view *words, size_t count) {
     struct pipeline *pipeline = &remote->last;
     pipeline_clear(pipeline);
     pipeline->database = database;
-    pipeline_request(pipeline, REQUEST_READ, VIEW(""))->node = node;
+    pipeline_request(pipeline, REQUEST_READ, key)->node = node;
     pipeline_command(pipeline, words, count);
     remote_run(remote, pipeline);
     return pipeline->requests[0].reply;
+}
+
+const struct resp_reply *remote_ask(struct remote *remote, struct remote_node *node, uint32_t database,
+                                    const struct view *words, size_t count) {
+    return ask(remote, node, database, VIEW(""), words, count);
+}
+
+const struct resp_reply *remote_ask_key(struct remote *remote, uint32_t database, const struct view *words,
+                                        size_t count) {
+    return ask(remote, NULL, database, words[1], words, count);
 }
 
 bool remote_expect(struct remote *remote, const struct resp_reply *reply, const char *command) {
     if (!reply_is_error(reply)) {
         return job_ok(remote->job);
     }
-    const char *source_advice =
-        reply_has_code(reply, "NOAUTH") ? ": give a password with --source-password-file FILE or REDISCLI_AUTH" : "";
+    char redis_advice[96] = "";
+    if (remote->role != NULL && reply_has_code(reply, "NOAUTH")) {
+        snprintf(redis_advice, sizeof(redis_advice), ": give a password with --%s-password-file FILE or REDISCLI_AUTH",
+                 remote->role);
+    }
     return job_fail(remote->job, "%s refused %s with %s%s", remote->current->address.text, command,
                     quote(reply->text).text,
-                    remote->kind == REMOTE_GRAMME ? trouble_advice(reply->text) : source_advice);
+                    remote->kind == REMOTE_GRAMME ? trouble_advice(reply->text) : redis_advice);
 }

@@ -28,15 +28,18 @@ struct remote {
     struct aws_client *http;       /* instead of nodes, for a source that takes only cli/dynamodb/requests.h */
     struct read_limit *read_limit; /* may be NULL; for cli/dynamodb/item_reads.h */
     enum remote_kind kind;
+    const char *role;            /* of Redis: "source" or "target", as in the names of options */
     struct remote_node *nodes;   /* the first is the one that the user named */
     struct remote_node *current; /* gets the requests that any node can serve */
     struct remote_node **slots;  /* of a Redis Cluster */
-    char member_id[40];          /* of a Gramme node; a node that does not know it belongs to another cluster */
+    struct buffer members;       /* of Gramme, as INFO lists them; a node that knows none is of another cluster */
     uint64_t deadline_ms;        /* Gramme's settings */
     uint64_t exchange_period_ms;
     bool lists_all_keys;   /* Gramme with `answers-for cluster` */
     bool has_expiry_times; /* PEXPIRETIME exists */
-    uint64_t generation;   /* counts restarts and changes of primaries in Redis, which invalidate scans */
+    uint32_t rdb_version;  /* the latest that Redis reads */
+    bool omits_listpack_padding;
+    uint64_t generation; /* counts restarts and changes of primaries in Redis, which invalidate scans */
     uint64_t writes_in_doubt;
     char problem[1024];   /* why the last attempt failed */
     struct pipeline last; /* of remote_ask() */
@@ -48,6 +51,9 @@ bool remote_run(struct remote *remote, struct pipeline *pipeline);
  * is none. */
 const struct resp_reply *remote_ask(struct remote *remote, struct remote_node *node, uint32_t database,
                                     const struct view *words, size_t count);
+/* The same, on the node that has the key in `words[1]`. */
+const struct resp_reply *remote_ask_key(struct remote *remote, uint32_t database, const struct view *words,
+                                        size_t count);
 /* Fails the job if the reply to that command is an error. Returns job_ok(). */
 bool remote_expect(struct remote *remote, const struct resp_reply *reply, const char *command);
 

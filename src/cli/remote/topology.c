@@ -3,6 +3,7 @@
 #include "base/hash.h"
 #include "base/heap.h"
 #include "cli/login.h"
+#include "rdb/format.h"
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -44,6 +45,16 @@ bool topology_note_failure(struct remote *remote, const struct remote_node *node
     return false;
 }
 
+static bool shares_member(struct view known, struct view info) {
+    while (known.size > 0) {
+        const struct view id = text_after(view_take_until(&known, '\n'), ":id=", ',');
+        if (id.size > 0 && memmem(info.data, info.size, id.data, id.size) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Behind a tunnel or NAT, the address that a member announces may lead to another cluster. */
 static bool identify(struct remote *remote, struct remote_node *node) {
     bool is_gramme = remote->kind == REMOTE_GRAMME;
@@ -52,7 +63,7 @@ static bool identify(struct remote *remote, struct remote_node *node) {
                     &info)) {
         return false;
     }
-    if (is_gramme && node != remote->nodes && !text_contains(info->text, remote->member_id)) {
+    if (is_gramme && buffer_size(&remote->members) > 0 && !shares_member(buffer_view(&remote->members), info->text)) {
         client_release(&node->client);
         client_init(&node->client);
         snprintf(node->client.error, sizeof(node->client.error), "it is starting, or belongs to another cluster");
@@ -177,8 +188,12 @@ void topology_fail_over(struct remote *remote) {
 }
 
 /* The client's messages are written for a connection to Gramme. */
-static const char *source_advice(const struct remote *remote) {
+static const char *redis_advice(const struct remote *remote) {
     const char *error = remote->current->client.error;
+    if (strcmp(remote->role, "target") == 0 && strstr(error, " --") != NULL) {
+        return ". For the target, the options are rediss://, --target-ca, --target-any-name, --target-cert and "
+               "--target-key";
+    }
     if (strstr(error, " --") != NULL && strstr(error, " --source-") == NULL) {
         return ". For the source, the options are rediss://, --source-ca, --source-cert and --source-key";
     }
@@ -190,7 +205,7 @@ static const char *source_advice(const struct remote *remote) {
 static const struct resp_reply *greet(struct remote *remote, const struct address *address) {
     remote->current = find_or_add(remote, address);
     if (!topology_connect(remote, remote->current)) {
-        job_fail(remote->job, "%s%s", remote->problem, remote->kind == REMOTE_REDIS ? source_advice(remote) : "");
+        job_fail(remote->job, "%s%s", remote->problem, remote->kind == REMOTE_REDIS ? redis_advice(remote) : "");
         remote->job->exit_code = EXIT_CODE_UNREACHABLE;
         return NULL;
     }
@@ -198,22 +213,41 @@ static const struct resp_reply *greet(struct remote *remote, const struct addres
     return remote_expect(remote, info, "INFO") ? info : NULL;
 }
 
+/* Such as 704 for 7.4.1, or 0. */
+static uint64_t release_of(const struct resp_reply *info, const char *field) {
+    struct view version = reply_info(info, field);
+    const uint64_t major = text_number(view_take_until(&version, '.'));
+    return 100 * major + text_number(view_take_until(&version, '.'));
+}
+
+static void read_release(struct remote *remote, const struct resp_reply *info) {
+    const uint64_t redis = release_of(info, "redis_version");
+    const uint64_t valkey = release_of(info, "valkey_version");
+    remote->has_expiry_times = redis >= 700;
+    remote->omits_listpack_padding = redis >= 808 || valkey >= 900;
+    remote->rdb_version = valkey >= 900  ? RDB_VERSION_VALKEY_9
+                          : redis >= 704 ? RDB_VERSION_REDIS_7_4
+                          : redis >= 700 ? RDB_VERSION_REDIS_7
+                                         : RDB_VERSION_REDIS_5;
+}
+
 bool remote_open_redis(struct remote *remote, struct job *job, const struct address *address,
-                       const struct client_login *login) {
-    *remote = (struct remote){.job = job, .login = login, .kind = REMOTE_REDIS};
+                       const struct client_login *login, const char *role) {
+    *remote = (struct remote){.job = job, .login = login, .kind = REMOTE_REDIS, .role = role};
     const struct resp_reply *info = greet(remote, address);
     if (info == NULL) {
         return false;
     }
     if (reply_info(info, "gramme_version").size > 0) {
-        return job_fail(job, "the source %s is a Gramme node; run 'gramme export' there and import the file",
-                        address->text);
+        return job_fail(job,
+                        "the %s %s is a Gramme node; between two clusters, run 'gramme export FILE' and import "
+                        "the file",
+                        role, address->text);
     }
     if (text_contains(info->text, "_mode:sentinel")) {
-        return job_fail(job, "the source %s is a Sentinel; give the address of the primary", address->text);
+        return job_fail(job, "the %s %s is a Sentinel; give the address of the primary", role, address->text);
     }
-    struct view version = reply_info(info, "redis_version");
-    remote->has_expiry_times = text_number(view_take_until(&version, '.')) >= 7;
+    read_release(remote, info);
     remote->current->is_shard = true;
     if (text_contains(info->text, "_mode:cluster")) {
         remote->kind = REMOTE_REDIS_CLUSTER;
@@ -240,7 +274,7 @@ static bool read_members(struct remote *remote) {
     if (!remote_expect(remote, info, "INFO") || id.size == 0) {
         return job_fail(remote->job, "%s reports no members; wait until it has started", remote->current->address.text);
     }
-    snprintf(remote->member_id, sizeof(remote->member_id), "%.*s", (int)id.size, (const char *)id.data);
+    buffer_set(&remote->members, info->text);
     for (struct view text = info->text; text.size > 0;) {
         /* Another region has the same keys, but not yet the writes of this job. */
         struct view line = view_take_until(&text, '\n');
@@ -280,5 +314,6 @@ void remote_close(struct remote *remote) {
         heap_give(node);
     }
     heap_give(remote->slots);
+    buffer_release(&remote->members);
     pipeline_release(&remote->last);
 }

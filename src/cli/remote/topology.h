@@ -6,7 +6,7 @@
 
 /* Each fails the job unless the server is of that kind. Call remote_close() in either case. */
 bool remote_open_redis(struct remote *remote, struct job *job, const struct address *address,
-                       const struct client_login *login);
+                       const struct client_login *login, const char *role);
 bool remote_open_gramme(struct remote *remote, struct job *job, const struct address *address);
 void remote_close(struct remote *remote);
 

@@ -5,6 +5,7 @@
 #include "orset/merge.h"
 #include "orset/upkeep.h"
 #include "types/orset_source.h"
+#include "types/redis_payload.h"
 #include "types/stream_groups.h"
 
 enum { STEP_BYTES = 512 * 1024, NODE_BYTES = 4096 };
@@ -466,11 +467,15 @@ bool restore_collection_next(struct restore_collection *collection, struct updat
     return !is_last || is_renewed || collection->actor == 0 || collection->actor == (collection->digest | 1);
 }
 
-static struct orset *open_latest(struct restore_collection *collection) {
+static struct orset *open_empty(struct restore_collection *collection, struct arena *arena) {
     const struct object nothing = object_empty();
     collection->memory_env =
         (struct part_env){.limits = {NODE_BYTES, NODE_BYTES, NODE_BYTES}, .step_bytes = SIZE_MAX / 2};
-    struct orset *set = part_open(&nothing, &collection->memory_env, &collection->scratch);
+    return part_open(&nothing, &collection->memory_env, arena);
+}
+
+static struct orset *open_latest(struct restore_collection *collection) {
+    struct orset *set = open_empty(collection, &collection->scratch);
     orset_merge_without_pauses(set, &collection->latest);
     (void)orset_prepare(set, collection->now);
     return set;
@@ -485,4 +490,65 @@ struct collection *restore_collection_elements(struct restore_collection *collec
     struct orset *set = collection->sources != NULL ? collection->merged : open_latest(collection);
     (void)orset_prepare(set, collection->now);
     return collection_open(orset_source_of(set), collection->now, &collection->scratch);
+}
+
+/* ---- as a value of Redis ---- */
+
+static bool visit_steps(struct restore_collection *collection, struct rdb_visitor visitor, bool *ret_is_readable) {
+    bool goes_on = true;
+    restore_collection_renew(collection, 1, (struct hybrid_time){1});
+    while (goes_on && collection->step < collection->steps) {
+        struct update step;
+        goes_on = *ret_is_readable = restore_collection_next(collection, &step);
+        for (uint32_t i = 0; goes_on && i < step.piece_count; i++) {
+            for (uint64_t at = 0; goes_on && at < step.pieces[i].count; at++) {
+                const struct piece_entry *entry = &step.pieces[i].entries[at];
+                const struct item item = {.name = element_key_name(entry->key),
+                                          .bytes = entry->cell.versions[0].bytes,
+                                          .expires_at = entry->cell.versions[0].expires_at};
+                goes_on = redis_item_visit(collection->facts.kind, &item, visitor);
+            }
+        }
+    }
+    return goes_on;
+}
+
+static bool visit_merged(struct restore_collection *collection, struct rdb_visitor visitor, bool *ret_is_readable) {
+    struct arena arena = {0};
+    struct buffer encoded = {0};
+    struct orset *set = open_empty(collection, &arena);
+    for (struct update step; *ret_is_readable && collection->step < collection->steps; buffer_clear(&encoded)) {
+        *ret_is_readable = restore_collection_next(collection, &step);
+        if (*ret_is_readable) {
+            /* The set borrows from the update, so that must outlive its step. */
+            update_encode(&encoded, &step, &collection->scratch);
+            *ret_is_readable = update_decode(arena_copy(&arena, buffer_view(&encoded)), &arena, &step);
+        }
+        if (*ret_is_readable) {
+            orset_merge_without_pauses(set, &step);
+        }
+    }
+    (void)orset_prepare(set, collection->now);
+    const bool is_visited =
+        *ret_is_readable && redis_value_visit(collection_open(orset_source_of(set), collection->now, &arena), visitor);
+    buffer_release(&encoded);
+    arena_release(&arena);
+    return is_visited;
+}
+
+/* A stream's groups depend on its entries, and the steps of a paged list overlap. Those two must be in memory. */
+bool restore_collection_visit(struct restore_collection *collection, struct rdb_visitor visitor,
+                              bool *ret_is_readable) {
+    const enum value_type kind = collection->facts.kind;
+    struct update step;
+    *ret_is_readable = true;
+    start_pass(collection);
+    collection->step = 0;
+    if (collection->steps == 1) {
+        *ret_is_readable = restore_collection_next(collection, &step);
+        return *ret_is_readable && redis_value_visit(restore_collection_elements(collection), visitor);
+    }
+    return kind == VALUE_ENTRY || (kind == VALUE_ITEM && collection->sources == NULL)
+               ? visit_merged(collection, visitor, ret_is_readable)
+               : visit_steps(collection, visitor, ret_is_readable);
 }

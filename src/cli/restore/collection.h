@@ -13,6 +13,7 @@
 #include "cli/backup/reader.h"
 #include "cli/restore/pages.h"
 #include "orset/part.h"
+#include "rdb/visitor.h"
 
 struct restore_collection;
 
@@ -48,5 +49,8 @@ bool restore_collection_next(struct restore_collection *collection, struct updat
 bool restore_collection_expand(struct restore_collection *collection, struct object *ret_object);
 /* After the only step of a small collection: its elements as commands read them. */
 struct collection *restore_collection_elements(struct restore_collection *collection);
+/* Passes what clients see to the visitor, from the start. Returns false if the visitor has stopped, or, with
+ * `ret_is_readable` cleared, as restore_collection_next() does. */
+bool restore_collection_visit(struct restore_collection *collection, struct rdb_visitor visitor, bool *ret_is_readable);
 
 #endif

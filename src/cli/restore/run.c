@@ -22,7 +22,7 @@ bool restore_is_filtered(const struct restore_options *options) {
 
 /* A restored marker would let a finished import continue without consent, and overwrite what clients have written. */
 static bool is_work_in_progress(struct view stored) {
-    return view_equal(stored, VIEW(IMPORT_MARKER_KEY)) || staging_owns_key(stored);
+    return key_is_marker(0, stored) || staging_owns_key(stored);
 }
 
 static bool matches_filter(const struct restore_options *options, struct view key) {

@@ -1,8 +1,6 @@
-#include "cli/copy/omissions.h"
+#include "cli/export/omissions.h"
 
 #include "dynamodb/request/json_value.h"
-
-enum { NAMED_KEYS_MAX = 1000 };
 
 /* The request has a job of its own, because it must not fail a finished export. */
 static const struct resp_reply *list_tables(struct remote *gramme) {
@@ -33,30 +31,4 @@ void omissions_name_tables(struct remote *gramme) {
         }
     }
     arena_release(&arena);
-}
-
-static bool is_string(const struct key_copy *copy) {
-    return copy->state == COPY_ENCODED && copy->summary.kind == RDB_STRING;
-}
-
-void omissions_name_siblings(struct remote *gramme, uint32_t database, const struct key_copy *copies, size_t copy_count,
-                             uint64_t *count) {
-    struct pipeline pipeline = {.database = database};
-    for (size_t i = 0; i < copy_count; i++) {
-        if (is_string(&copies[i])) {
-            pipeline_request(&pipeline, REQUEST_READ, copies[i].key);
-            pipeline_command(&pipeline, WORDS(VIEW("GRAMME.GET"), copies[i].key));
-        }
-    }
-    const bool has_replies = pipeline.count > 0 && remote_run(gramme, &pipeline);
-    for (size_t i = 0, asked = 0; i < copy_count && has_replies; i++) {
-        /* The reply is a context and the values. */
-        const size_t fields = is_string(&copies[i]) ? pipeline.requests[asked++].reply->count : 0;
-        if (fields > 2 && ++*count <= NAMED_KEYS_MAX) {
-            job_notify(gramme->job,
-                       "warning: %s in database %u has %zu siblings; the file has only the one that GET returns",
-                       quote(copies[i].key).text, database, fields - 1);
-        }
-    }
-    pipeline_release(&pipeline);
 }
