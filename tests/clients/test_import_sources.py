@@ -132,6 +132,19 @@ def test_an_import_of_0_3_0_continues_and_a_restart_brings_no_deleted_key_back()
         assert ask(node, "MGET", "copied", "counter") == [None, b"2"]
 
 
+def test_an_import_of_0_6_0_continues_but_deletes_only_with_consent():
+    with Redis() as redis, start_gramme(**{"deadline-ms": 1000}) as cluster:
+        node = cluster.nodes[0]
+        redis("SET", "copied", 1)
+        with Importer(redis.url, address(node), "--follow") as importer:
+            importer.wait_for(FOLLOWING)
+        ask(node, "SET", MARKER, ask(node, "LINDEX", MARKER, 0).replace(b"gramme-import 3", b"gramme-import 2"))
+        redis("DEL", "copied")
+        assert 'The first is "copied"' in gramme("import", redis.url, address(node), code=1)
+        assert LOST not in gramme("import", redis.url, address(node), "--yes")
+        assert ask(node, "DBSIZE") == 0
+
+
 def test_an_interrupted_import_continues_after_ordinary_deletions():
     with Redis() as redis, start_gramme() as cluster:
         redis("MSET", "a", 1, "b", 2)

@@ -34,7 +34,7 @@ from long_runs.backup_and_flush import backup_and_flush
 from long_runs.growing import growing
 from long_runs.kills_during_moves import killing
 from long_runs.long_regions import region_added_and_lost, regions_separated
-from long_runs.moving_from_redis import live_import, redis_versions, there_and_back
+from long_runs.moving_from_redis import live_import, redis_versions, there_and_back, way_back
 from membership.test_planned_work import planned_work
 from storage.test_edited_disk import PERIOD_S, key, load, met_all, one_key_changed_and_one_removed, value
 from support.links import LinkedCluster
@@ -484,6 +484,7 @@ def planned_work_at_full_speed():
 RUNS = {"availability": availability_under_faults, "deletes": deletes, "stopped_coordinator": stopped_coordinator,
         "million_keys": million_keys, "wiped": wiped, "slow_owner": slow_owner,
         "there_and_back": there_and_back, "live_import": live_import, "redis_versions": redis_versions,
+        "way_back": way_back,
         "ring_changes": ring_changes, "moves_killed": moves_killed, "planned_work": planned_work_at_full_speed,
         "counters": counters_under_faults, "backlog": long_queue, "all_killed": all_killed_at_once,
         "bank": bank_under_faults, "bullmq": bullmq, "sidekiq": sidekiq, "rq": rq, "celery": celery,

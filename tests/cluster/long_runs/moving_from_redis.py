@@ -100,7 +100,7 @@ def live_import():
             with Importer(*words) as importer:
                 importer.wait_for("now following", seconds=HOUR_S)
                 load.advance(20000)
-            importer = stack.enter_context(Importer(*words))
+            importer = stack.enter_context(Importer(*words, "--yes"))
             importer.wait_for("now following", seconds=HOUR_S)
             for event in (cluster.nodes[0].kill, cluster.nodes[0].start, load.stopping.set):
                 load.advance(60000)
@@ -112,6 +112,45 @@ def live_import():
               f"{max(lags)} s at most; cut-over in {time.monotonic() - stopped:.1f} s:",
               "; ".join(re.findall(r"repaired.*|\d+ keys compared.*", output)), flush=True)
         assert_export_equals(cluster, redis)
+
+
+def delays_s(node, redis, count):
+    """How long it takes until a write to Gramme is in Redis."""
+    for number in range(count):
+        ask(node, "SET", "probe", number)
+        began = time.monotonic()
+        while redis("GET", "probe") != b"%d" % number:
+            time.sleep(0.01)
+        yield time.monotonic() - began
+        time.sleep(0.2)
+
+
+def way_back():
+    """An export follows a million keys under 5,000 writes a second, and first a tenth of them."""
+    keys = int(os.environ.get("KEYS", 1_000_000))
+    for count in keys // 10, keys:
+        with Redis() as redis, start_gramme(3, **DEFAULTS) as cluster:
+            node = cluster.nodes[0]
+            load = [os.path.join(os.path.dirname(harness.BINARY), "gramme-load"), "--target", address(node), "--keys",
+                    str(count)]
+            subprocess.run([*load, "--in-order", "--pipeline", "64", "--operations", str(count)], check=True,
+                           stdout=subprocess.DEVNULL)
+            began = time.monotonic()
+            with subprocess.Popen([*load, "--rate", "5000", "--seconds", str(HOUR_S)]) as writer, \
+                    Importer(redis.url, address(node), "--follow", command="export") as exporter:
+                try:
+                    exporter.wait_for("now following", seconds=HOUR_S)
+                    copy_s = time.monotonic() - began
+                    delays = sorted(delays_s(node, redis, 60))
+                finally:
+                    writer.terminate()
+                peak_kb = int(re.search(rb"VmHWM:\s*(\d+)", read_file(f"/proc/{exporter.process.pid}/status"))[1])
+                stopped = time.monotonic()
+                output = exporter.cut_over(seconds=HOUR_S)
+            print(f"{count} keys: copied in {copy_s:.1f} s; delay {statistics.median(delays):.2f} s (median), "
+                  f"{delays[-1]:.2f} s at most; {peak_kb / 1000:.0f} MB of memory; cut-over in "
+                  f"{time.monotonic() - stopped:.1f} s;", re.findall(r"repaired.*|.*compared.*", output), flush=True)
+            assert redis("DBSIZE") == ask(node, "DBSIZE")
 
 
 NEWER_FEATURES = [
@@ -159,6 +198,9 @@ def check_version(binary):
             importer.wait_until(lambda: ask(node, "LLEN", "large:list") == redis("LLEN", "large:list"), "caught up")
             assert "repaired" not in importer.cut_over() and "compared again" not in importer.output()
         assert_export_equals(cluster, redis, binary=binary)
+        with Redis(binary=binary) as back:
+            gramme("export", back.url, address(node))
+            assert back("DEBUG", "DIGEST") == redis("DEBUG", "DIGEST")
         print(f"{name}: equal; refused {refused}", flush=True)
 
 
