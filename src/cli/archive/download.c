@@ -90,7 +90,7 @@ static uint64_t show_progress(void *self) {
     return size.changed_ms;
 }
 
-static const char *temporary_folder(void) {
+const char *temporary_folder(void) {
     const char *folder = getenv("TMPDIR");
     return folder != NULL && folder[0] != '\0' ? folder : "/var/tmp";
 }

@@ -11,6 +11,9 @@ struct download {
     int lock;
 };
 
+/* $TMPDIR, or else /var/tmp, which unlike /tmp is seldom kept in memory. */
+const char *temporary_folder(void);
+
 /* Creates the folder in `parent`, or with NULL in $TMPDIR or /var/tmp, and removes the downloads that earlier runs
  * have left there. Fails the job on an error. */
 bool download_run(struct download *download, struct archive *archive, const struct archived_backup *backup,

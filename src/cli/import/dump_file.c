@@ -1,5 +1,7 @@
 #include "cli/import/dump_file.h"
 
+#include "cli/archive/download.h"
+#include "cli/copy/unpacker.h"
 #include "rdb/file_reader.h"
 #include "rdb/format.h"
 #include "rdb/value_reader.h"
@@ -14,33 +16,28 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #define AOF_ADVICE  "load it into redis-server, run SAVE, and import the dump.rdb"
 #define PIPE_ADVICE "is not a regular file; the import reads it twice, so save it to a file first"
 
 static const char *describe_other_file(struct view start) {
     static const struct {
-        size_t offset;
         const char *magic;
         const char *description;
     } formats[] = {
-        {0, "\x1f\x8b", "is compressed with gzip; unpack it with gunzip first"},
-        {0, "\x28\xb5\x2f\xfd", "is compressed with zstd; unpack it with unzstd first"},
-        {0, "\3757zXZ", "is compressed with xz; unpack it with unxz first"},
-        {0, "BZh", "is compressed with bzip2; unpack it with bunzip2 first"},
-        {0, "\x04\x22\x4d\x18", "is compressed with LZ4; unpack it with unlz4 first"},
-        {0, "PK\x03\x04", "is a zip archive; unpack it first"},
-        {257, "ustar", "is a tar archive; unpack it first"},
-        {0, "*", "is an append-only file (AOF), not an RDB file; " AOF_ADVICE},
-        {0, "#TS:", "is an append-only file (AOF), not an RDB file; " AOF_ADVICE},
-        {0, "file ", "is the manifest of an append-only file (AOF); " AOF_ADVICE},
-        {0, "REDIS", "is truncated or damaged: its header has no version"},
-        {0, "VALKEY", "is truncated or damaged: its header has no version"},
+        {"*", "is an append-only file (AOF), not an RDB file; " AOF_ADVICE},
+        {"#TS:", "is an append-only file (AOF), not an RDB file; " AOF_ADVICE},
+        {"file ", "is the manifest of an append-only file (AOF); " AOF_ADVICE},
+        {"REDIS", "is truncated or damaged: its header has no version"},
+        {"VALKEY", "is truncated or damaged: its header has no version"},
     };
+    const char *packing = describe_unsupported_packing(start);
+    if (packing != NULL) {
+        return packing;
+    }
     for (size_t i = 0; i < sizeof(formats) / sizeof(formats[0]); i++) {
-        size_t offset = formats[i].offset;
-        if (offset < start.size &&
-            view_starts_with(view_slice(start, offset, start.size - offset), view_of_string(formats[i].magic))) {
+        if (view_starts_with(start, view_of_string(formats[i].magic))) {
             return formats[i].description;
         }
     }
@@ -163,6 +160,56 @@ static void check_records(struct dump_file *file, struct rdb_reader *reader) {
     buffer_release(&key);
 }
 
+/* The file has no name, so it goes when it is closed or the process is killed. Returns -1 with errno. */
+static int open_temporary_file(const char *folder) {
+    char path[PATH_MAX];
+    (void)snprintf(path, sizeof(path), "%s/gramme-import-XXXXXX", folder);
+    const int descriptor = mkostemp(path, O_CLOEXEC);
+    if (descriptor >= 0) {
+        (void)unlink(path);
+    }
+    return descriptor;
+}
+
+/* Returns false with errno. */
+static bool write_out(int descriptor, struct buffer *bytes) {
+    while (buffer_size(bytes) > 0) {
+        const ssize_t written = write(descriptor, buffer_view(bytes).data, buffer_size(bytes));
+        if (written < 0) {
+            return false;
+        }
+        buffer_consume(bytes, (size_t)written);
+    }
+    return true;
+}
+
+/* An import reads each value several times, and a compressed file cannot be read at an offset. So the window gets an
+ * unpacked copy in place of the file. */
+static bool unpack(struct dump_file *file) {
+    struct file_window *window = &file->window;
+    struct job *job = window->job;
+    const char *path = window->path;
+    const char *folder = temporary_folder();
+    struct unpacker unpacker;
+    struct buffer bytes = {0};
+    file_window_close(window);
+    (void)unpacker_open(&unpacker, job, path);
+    *window = (struct file_window){.job = job, .path = path, .descriptor = open_temporary_file(folder)};
+    bool is_written = window->descriptor >= 0;
+    for (file->bytes = 0; is_written && unpacker_read(&unpacker, &bytes);) {
+        file->bytes += buffer_size(&bytes);
+        job_progress(job, "unpacking: %.1f MB", (double)file->bytes / 1e6);
+        is_written = write_out(window->descriptor, &bytes);
+    }
+    if (!is_written) {
+        job_fail(job, "cannot unpack %s into %s: %s. Set TMPDIR to a folder with room for it, or unpack it yourself",
+                 path, folder, strerror(errno));
+    }
+    unpacker_close(&unpacker);
+    buffer_release(&bytes);
+    return job_ok(job);
+}
+
 bool dump_file_open(struct dump_file *file, struct job *job, const char *path) {
     struct stat status;
     struct arena scratch = {0};
@@ -182,6 +229,9 @@ bool dump_file_open(struct dump_file *file, struct job *job, const char *path) {
         return job_fail(job, "%s %s", path, S_ISDIR(status.st_mode) ? describe_folder(path) : PIPE_ADVICE);
     }
     file->bytes = (uint64_t)status.st_size;
+    if (compression_of(file_window_load(&file->window, 0, 1)) != COMPRESSION_NONE && !unpack(file)) {
+        return false;
+    }
     struct rdb_reader reader = rdb_reader_of(
         (struct rdb_input){.end = file->bytes, .load = file_window_load, .self = &file->window}, &scratch);
     if (!rdb_read_header(&reader)) {

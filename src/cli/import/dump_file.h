@@ -1,4 +1,5 @@
-/* Opens an RDB file and checks all of it, so that nothing is imported from a damaged file. */
+/* Opens an RDB file and checks all of it, so that nothing is imported from a damaged file. A file that is
+ * compressed with gzip or Zstandard is unpacked into a temporary file first. */
 #ifndef GRAMME_CLI_IMPORT_DUMP_FILE_H
 #define GRAMME_CLI_IMPORT_DUMP_FILE_H
 
