@@ -20,7 +20,7 @@ struct shard_position {
 };
 
 struct checkpoint {
-    bool follows;
+    bool follows;             /* false only in a checkpoint of release 0.6.0, which is then not used */
     uint64_t began_ms;        /* when the scan began, since 1970 */
     uint64_t source_began_ms; /* no later than that, by the source's clock */
     uint64_t current_ms;      /* roughly, the time up to which the stream has been applied */

@@ -159,18 +159,21 @@ const char *definition_delete_index(struct remote *remote, const struct table *t
     return problem;
 }
 
-static const char *enable_recovery(struct remote *remote, const struct table *table, struct arena *arena) {
+const char *definition_enable_recovery(struct remote *remote, struct view name, uint32_t days, struct arena *arena) {
+    if (days == 0) {
+        return NULL;
+    }
     struct buffer body = {0};
-    struct json json = request_begin(&body, "TableName", table->name);
+    struct json json = request_begin(&body, "TableName", name);
     json_begin(&json, VIEW("PointInTimeRecoverySpecification"), '{');
     json_bool(&json, VIEW("PointInTimeRecoveryEnabled"), true);
-    json_number(&json, VIEW("RecoveryPeriodInDays"), table->recovery_days);
+    json_number(&json, VIEW("RecoveryPeriodInDays"), days);
     json_end(&json, '}');
     return change(remote, "UpdateContinuousBackups", &json, arena);
 }
 
 const char *definition_finish(struct remote *remote, const struct table *table, struct arena *arena) {
-    const char *problem = table->recovery_days > 0 ? enable_recovery(remote, table, arena) : NULL;
+    const char *problem = definition_enable_recovery(remote, table->name, table->recovery_days, arena);
     if (problem != NULL || (!table->stream.is_enabled && !table->is_protected)) {
         return problem;
     }

@@ -8,6 +8,8 @@
 /* Leaves out what the other steps add. With a `bucket_count` of 0, the table gets the cluster's default layout. */
 const char *definition_create(struct remote *remote, const struct table *table, struct arena *arena);
 const char *definition_enable_ttl(struct remote *remote, const struct table *table, struct arena *arena);
+/* Does nothing for 0 days. */
+const char *definition_enable_recovery(struct remote *remote, struct view name, uint32_t days, struct arena *arena);
 /* Builds the global indexes that were added to an existing table. Call it after writing the items: an older item may
  * have a value of another type under the index's key, and a table that has the index refuses such an item. */
 const char *definition_add_indexes(struct remote *remote, const struct table *table, struct arena *arena);

@@ -186,3 +186,15 @@ bool table_scan_next(struct table_scan *scan) {
     }
     return !scan->has_lost_backup && job_ok(job);
 }
+
+bool table_has_items(struct remote *remote, struct view table) {
+    struct table_scan scan = {.remote = remote, .table = table};
+    bool has_items = false;
+    while (!has_items && table_scan_next(&scan)) {
+        for (size_t i = 0; i < SCAN_SEGMENTS; i++) {
+            has_items |= scan.pages[i].count > 0;
+        }
+    }
+    arena_release(&scan.arena);
+    return has_items;
+}

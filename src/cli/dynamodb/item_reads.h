@@ -30,4 +30,6 @@ struct table_scan {
 /* Reads the next pages of several segments concurrently. Returns false at the end, or if the job has failed. */
 bool table_scan_next(struct table_scan *scan);
 
+bool table_has_items(struct remote *remote, struct view table);
+
 #endif

@@ -1,6 +1,7 @@
 #include "cli/dynamodb/kept_items.h"
 
 #include "cli/dynamodb/export_files.h"
+#include "cli/dynamodb/json_fields.h"
 #include "dynamodb/request/item_json.h"
 #include "server/clock.h"
 #include "server/folder.h"
@@ -12,8 +13,17 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-void kept_items_add(struct kept_items *kept, struct attribute item) {
-    if (!kept->has_failed) {
+const char *text_of_key(struct attribute key, struct arena *arena) {
+    struct buffer text = {0};
+    json_item(&(struct json){.output = &text}, JSON_NO_NAME, key);
+    return arena_string(arena, arena_adopt(arena, &text));
+}
+
+void kept_items_admit(struct kept_items *kept, enum loss_kind kind, struct attribute key, struct attribute item) {
+    struct arena arena = {0};
+    const bool is_admitted = losses_admit(kept->losses, kept->job, kind, "%s", text_of_key(key, &arena));
+    arena_release(&arena);
+    if (is_admitted && !kept->losses->are_wanted && !kept->has_failed) {
         buffer_append_view(&kept->lines, VIEW("{\"Item\":"));
         json_item(&(struct json){.output = &kept->lines}, JSON_NO_NAME, item);
         buffer_append_view(&kept->lines, VIEW("}\n"));
@@ -46,7 +56,7 @@ static bool open_file(struct kept_items *kept) {
     }
     job_notify(kept->job,
                "the items that are deleted or overwritten are kept in %s. To put them back, give that file to "
-               "'gramme import' with --table %s",
+               "'gramme import' with --table %s --yes",
                kept->path, kept->table);
     return true;
 }

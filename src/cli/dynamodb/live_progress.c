@@ -9,15 +9,15 @@ enum { STREAM_AGE_MS_MAX = 23 * 3600 * 1000 };
 /* Each save changes the table's definition, and is logged. So the pause grows with the work that has been done. */
 enum { PAUSE_SHARE = 10, PAUSE_MS_MIN = 100, PAUSE_MS_MAX = 60 * 1000 };
 
-const char *live_progress_obstacle(const struct live_progress *progress, bool follows, struct view stream_arn) {
+const char *live_progress_obstacle(const struct live_progress *progress, struct view stream_arn) {
     const struct checkpoint *checkpoint = &progress->checkpoint;
-    if (checkpoint->follows != follows) {
-        return follows ? "the interrupted import ran without --follow" : "the interrupted import ran with --follow";
+    if (!checkpoint->follows) {
+        return "the interrupted import ran without --follow";
     }
     if (!view_equal(checkpoint->stream_arn, stream_arn)) {
         return "the source's stream has been enabled or disabled since the interruption";
     }
-    if (stream_arn.size > 0 && checkpoint->current_ms + STREAM_AGE_MS_MAX < unix_time_ms()) {
+    if (checkpoint->current_ms + STREAM_AGE_MS_MAX < unix_time_ms()) {
         return "the source's stream may no longer have all changes since the interruption";
     }
     return NULL;
@@ -48,10 +48,8 @@ void live_progress_save(struct live_progress *progress, struct stream_reader *st
         return;
     }
     struct arena arena = {0};
-    if (progress->checkpoint.follows) {
-        stream_reader_describe(stream, &progress->checkpoint, &arena);
-        progress->checkpoint.current_ms = unix_time_ms() - (uint64_t)stream->status.behind_ms;
-    }
+    stream_reader_describe(stream, &progress->checkpoint, &arena);
+    progress->checkpoint.current_ms = unix_time_ms() - (uint64_t)stream->status.behind_ms;
     write_tags(progress, &arena);
     progress->checkpoint.shard_count = 0;
     arena_release(&arena);

@@ -17,10 +17,9 @@ struct live_progress {
     int64_t saves_at_ms;
 };
 
-/* Returns why a scan cannot continue at the inherited checkpoint, or NULL. The ARN is empty without a stream. */
-const char *live_progress_obstacle(const struct live_progress *progress, bool follows, struct view stream_arn);
-/* Saves a valid checkpoint if that is due. Call it only when all that has been read from the source is written. The
- * stream's positions are saved only if the import follows. */
+/* Returns why a scan cannot continue at the inherited checkpoint, or NULL. */
+const char *live_progress_obstacle(const struct live_progress *progress, struct view stream_arn);
+/* Saves a valid checkpoint if that is due. Call it only when all that has been read from the source is written. */
 void live_progress_save(struct live_progress *progress, struct stream_reader *stream);
 
 #endif

@@ -5,7 +5,6 @@
 #include "base/hash.h"
 #include "base/heap.h"
 #include "base/numbers.h"
-#include "base/time_text.h"
 #include "cli/dynamodb/aws_client.h"
 #include "cli/dynamodb/definition.h"
 #include "cli/dynamodb/export_files.h"
@@ -13,7 +12,8 @@
 #include "cli/dynamodb/kept_items.h"
 #include "cli/dynamodb/live_progress.h"
 #include "cli/dynamodb/read_limit.h"
-#include "dynamodb/request/item_json.h"
+#include "cli/dynamodb/seen_items.h"
+#include "cli/dynamodb/table_extras.h"
 #include "items/text.h"
 #include "server/clock.h"
 #include "tables/growth.h"
@@ -33,6 +33,7 @@ struct live_table {
     struct table original;
     struct table copy; /* the same definition, with the target's name */
     uint64_t source_id;
+    struct view source_arn;
     struct view stream_arn;  /* empty unless the stream is enabled */
     enum target_kind target; /* the definition of an existing one is left alone */
     struct item_writer writer;
@@ -40,6 +41,8 @@ struct live_table {
     struct follower follower;
     struct live_progress progress;
     struct kept_items kept;
+    struct seen_items seen;
+    struct table_extras extras;
     bool has_foreign_checkpoint; /* of another import, which must be gone before this one sets its marker */
     uint64_t resumed_at_ms;      /* since 1970; 0 unless the stream is read from a checkpoint */
     int64_t poll_at_ms;
@@ -116,6 +119,7 @@ static bool describe_source(struct live_table *live) {
         advise(live, table);
     }
     live->source_id = id;
+    live->source_arn = member_text(table, "TableArn");
     live->stream_arn = live->original.stream.is_enabled ? member_text(table, "LatestStreamArn") : VIEW("");
     if (text_is_among(member_text(ttl, "TimeToLiveStatus"), "ENABLED ENABLING")) {
         live->original.ttl_attribute = member_text(ttl, "AttributeName");
@@ -143,18 +147,6 @@ static const struct json_value *request_tags(struct live_table *live, const char
     return member_first(request.reply, "Tags");
 }
 
-static bool target_has_items(struct live_table *live) {
-    struct table_scan scan = {.remote = &live->import->target, .table = live->copy.name};
-    bool has_items = false;
-    while (!has_items && table_scan_next(&scan)) {
-        for (size_t i = 0; i < SCAN_SEGMENTS; i++) {
-            has_items |= scan.pages[i].count > 0;
-        }
-    }
-    arena_release(&scan.arena);
-    return has_items;
-}
-
 static bool has_checkpoint_tags(const struct json_value *tag) {
     while (tag != NULL && !view_starts_with(member_text(tag, "Key"), VIEW(CHECKPOINT_TAG_PREFIX))) {
         tag = tag->next;
@@ -173,7 +165,7 @@ static bool check_marker(struct live_table *live) {
             import->target.writes_in_doubt++; /* the interrupted process may have left writes in flight */
         }
     }
-    import->target_had_keys = import->resumes || target_has_items(live);
+    import->target_had_keys = import->resumes || table_has_items(&import->target, live->copy.name);
     live->progress.room = checkpoint_room(tags);
     live->progress.is_inherited = import->resumes && checkpoint_read(tags, &live->arena, &live->progress.checkpoint);
     live->has_foreign_checkpoint = !import->resumes && has_checkpoint_tags(tags);
@@ -209,7 +201,19 @@ static void remove_tags(struct live_table *live) {
         FORMAT(&live->arena, ",\"TagKeys\":[\"" IMPORT_MARKER_TAG "\",%]", checkpoint_tag_keys(&live->arena)));
 }
 
-/* The TTL comes last, because until then only the source decides when an item goes. */
+/* The TTL comes after the items, because until then only the source decides when an item goes. The source's tags come
+ * last, because they may need the room of the import's own. */
+static void finish_created_table(struct live_table *live) {
+    struct remote *target = &live->import->target;
+    struct arena *arena = &live->arena;
+    table_extras_copy_recovery(&live->extras, target, live->copy.name, arena);
+    if (succeeds(live, definition_finish(target, &live->copy, arena)) &&
+        succeeds(live, definition_enable_ttl(target, &live->copy, arena))) {
+        remove_tags(live);
+        table_extras_copy_tags(&live->extras, target, live->copy.name, arena);
+    }
+}
+
 static void set_marker(void *self, bool is_unfinished) {
     struct live_table *live = self;
     struct remote *target = &live->import->target;
@@ -227,8 +231,9 @@ static void set_marker(void *self, bool is_unfinished) {
         (void)request_tags(live, "TagResource",
                            FORMAT(arena, ",\"Tags\":[{\"Key\":\"" IMPORT_MARKER_TAG "\",\"Value\":\"%\"}]",
                                   marker_of(live, live->target)));
-    } else if (live->target != TARGET_CREATED || (succeeds(live, definition_finish(target, &live->copy, arena)) &&
-                                                  succeeds(live, definition_enable_ttl(target, &live->copy, arena)))) {
+    } else if (live->target == TARGET_CREATED) {
+        finish_created_table(live);
+    } else {
         remove_tags(live);
     }
 }
@@ -241,12 +246,6 @@ enum item_origin { FROM_SOURCE, FROM_TARGET, FROM_STREAM, FROM_BACKLOG };
 /* Each side deletes an expired item in its own time. */
 static struct attribute unless_expired(const struct live_table *live, struct attribute item) {
     return item_expires(&live->original, item, 0) ? NO_ATTRIBUTE : item;
-}
-
-static const char *text_of_key(struct attribute key, struct arena *arena) {
-    struct buffer text = {0};
-    json_item(&(struct json){.output = &text}, JSON_NO_NAME, key);
-    return arena_string(arena, arena_adopt(arena, &text));
 }
 
 /* Counts or names a difference. Returns whether the pass must repair it. */
@@ -264,15 +263,26 @@ static bool compare(struct live_table *live, struct attribute key, struct attrib
     return pass->mode == MODE_REPAIR && !attribute_equal(original, copy);
 }
 
-/* Names and keeps a copy that is about to be deleted or overwritten. */
-static void admit_loss(struct live_table *live, struct attribute key, struct attribute original, struct attribute copy,
-                       struct arena *arena) {
-    struct losses *losses = &live->import->copier.losses;
-    if (attribute_exists(unless_expired(live, copy)) &&
-        losses_admit(losses, live->job, attribute_exists(original) ? LOSS_OVERWRITE : LOSS_DELETION, "%s",
-                     text_of_key(key, arena)) &&
-        !losses->are_wanted) {
-        kept_items_add(&live->kept, copy);
+static bool protects_clients(const struct live_table *live) {
+    return import_writes(live->import) && !live->import->replaces;
+}
+
+/* A continued import has not seen what its earlier runs have copied. Once it has the consent, it therefore applies the
+ * stream without looking, or it would name and keep every item that changes. */
+static bool needs_copies(const struct live_table *live, enum item_origin origin) {
+    if (origin == FROM_STREAM) {
+        return protects_clients(live) && (!live->import->resumes || !live->kept.losses->has_consent);
+    }
+    return origin == FROM_BACKLOG || live->import->pass.mode != MODE_WRITE;
+}
+
+/* Names and keeps a copy that is about to be deleted or overwritten. An earlier version of the source's item needs no
+ * consent. It is kept all the same, because the filter can be wrong. */
+static void admit_loss(struct live_table *live, struct attribute key, struct attribute original,
+                       struct attribute copy) {
+    if (attribute_exists(unless_expired(live, copy))) {
+        live->kept.losses->need_consent = !seen_items_may_have(&live->seen, copy);
+        kept_items_admit(&live->kept, attribute_exists(original) ? LOSS_OVERWRITE : LOSS_DELETION, key, copy);
     }
 }
 
@@ -282,16 +292,19 @@ static bool needs_repair(struct live_table *live, enum item_origin origin, struc
     if (origin == FROM_TARGET && attribute_exists(original)) {
         return false; /* the scan of the source has compared it */
     }
-    const bool is_needed =
-        origin == FROM_BACKLOG ? !attribute_equal(original, copy) : compare(live, key, original, copy, arena);
+    if (origin == FROM_STREAM && (attribute_equal(original, copy) || seen_items_may_have(&live->seen, copy))) {
+        return true;
+    }
+    const bool is_needed = origin == FROM_BACKLOG || origin == FROM_STREAM ? !attribute_equal(original, copy)
+                                                                           : compare(live, key, original, copy, arena);
     if (is_needed) {
-        admit_loss(live, key, original, copy, arena);
+        admit_loss(live, key, original, copy);
     }
     return is_needed;
 }
 
 static void copy_window(struct live_table *live, enum item_origin origin, struct items items, struct arena *arena) {
-    const bool compares = origin == FROM_BACKLOG || (origin != FROM_STREAM && live->import->pass.mode != MODE_WRITE);
+    const bool compares = needs_copies(live, origin);
     const struct attribute *originals =
         origin == FROM_SOURCE ? items.all
                               : items_fetch(&live->source, &live->original, items, FETCH_WHOLE_ITEMS, arena);
@@ -308,6 +321,9 @@ static void copy_window(struct live_table *live, enum item_origin origin, struct
         const bool exists = attribute_exists(originals[i]);
         if (attribute_exists(keys[i])) {
             (void)item_writer_add(&live->writer, exists ? CHANGE_PUT : CHANGE_DELETE, exists ? originals[i] : keys[i]);
+        }
+        if (exists && protects_clients(live)) {
+            seen_items_add(&live->seen, originals[i]);
         }
     }
 }
@@ -329,6 +345,8 @@ static bool recover_from_refusal(struct live_table *live) {
 
 static void copy_items(struct live_table *live, enum item_origin origin, struct items items) {
     do {
+        /* The table was empty, so an item that it has now comes from the stream or from a client. */
+        live->writer.keeps_existing = origin == FROM_SOURCE && live->import->pass.mode == MODE_WRITE;
         for (size_t first = 0; first < items.count && item_writer_works(&live->writer); first += WINDOW_ITEMS) {
             const size_t left = items.count - first;
             struct arena arena = {0};
@@ -398,18 +416,13 @@ static bool await_records(void *self) {
     return job_ok(live->job);
 }
 
-/* Brings the items before the inherited checkpoint up to date, or starts to if the import follows. Otherwise it
- * discards the checkpoint. */
+/* Starts to bring the items before the inherited checkpoint up to date, or discards the checkpoint. */
 static void resume_stream(struct live_table *live) {
     struct live_progress *progress = &live->progress;
-    const bool follows = live->import->goal == GOAL_FOLLOW;
-    const char *obstacle = live_progress_obstacle(progress, follows, live->stream_arn);
-    if (obstacle == NULL && live->stream_arn.size > 0) {
+    const char *obstacle = live_progress_obstacle(progress, live->stream_arn);
+    if (obstacle == NULL) {
         live->resumed_at_ms = unix_time_ms();
-        live->stream.is_optional = !follows;
-        if (stream_reader_resume(&live->stream, &progress->checkpoint) && !follows) {
-            poll_last_rounds(live, true);
-        }
+        (void)stream_reader_resume(&live->stream, &progress->checkpoint);
         obstacle = live->stream.status.gap;
     }
     progress->is_inherited = obstacle == NULL;
@@ -504,17 +517,16 @@ static bool prune_target(struct live_table *live) {
     return true;
 }
 
-/* Only a whole scan can find the items that the source lacks. A followed import may leave them to its cut-over, but any
- * other can save its progress only if the target was empty. */
+/* Only an import that follows saves its progress. Any other has no cut-over that would find the changes that it has
+ * missed while it was interrupted, so it must compare all items anyway. */
 static void start_scan(struct live_table *live) {
-    const bool follows = live->import->goal == GOAL_FOLLOW;
     const uint64_t now_ms = unix_time_ms();
-    live->progress.checkpoint = (struct checkpoint){.follows = follows,
+    live->progress.checkpoint = (struct checkpoint){.follows = true,
                                                     .began_ms = now_ms,
                                                     .source_began_ms = aws_client_past_ms(live->source.http),
                                                     .current_ms = now_ms,
                                                     .stream_arn = live->stream_arn};
-    live->progress.is_valid = follows ? live->follower.state == COPYING : live->import->pass.mode == MODE_WRITE;
+    live->progress.is_valid = live->import->goal == GOAL_FOLLOW && live->follower.state == COPYING;
 }
 
 static void continue_scan(struct live_table *live) {
@@ -523,14 +535,6 @@ static void continue_scan(struct live_table *live) {
     live->import->pass.keys = checkpoint->item_count;
     job_print(live->job, "the scan continues after the %" PRIu64 " item%s that it had copied", checkpoint->item_count,
               plural(checkpoint->item_count));
-    if (!checkpoint->follows && job_ok(live->job)) {
-        job_notify(live->job,
-                   "warning: %s to those items since %s. If the source or the copy has taken writes since then, run "
-                   "the import once more with --replace",
-                   live->stream_arn.size > 0 ? "a stream cannot confirm that the import has applied all changes"
-                                             : "the source has no stream, so the import misses any changes",
-                   time_text_of_ms(checkpoint->began_ms).text);
-    }
 }
 
 static bool run_pass(void *self) {
@@ -541,12 +545,10 @@ static bool run_pass(void *self) {
     if (live->follower.state == COMPARING) {
         attach(live);
     }
-    /* --replace promises to delete what the source lacks, and without --follow no cut-over would do that. */
-    progress->is_inherited &= follows || !live->import->replaces;
-    if (progress->is_inherited && !follows) {
-        resume_stream(live);
+    const bool continues = follows && progress->is_inherited;
+    if (live->import->resumes && !follows) {
+        job_print(live->job, "comparing all items, because those that were copied earlier may have changed");
     }
-    const bool continues = progress->is_inherited;
     progress->is_inherited = false;
     (continues ? continue_scan : start_scan)(live);
     const bool prunes = !continues && live->import->pass.mode != MODE_WRITE;
@@ -581,12 +583,16 @@ void live_table_import(struct import *import, const struct live_source *source, 
         .stream = {.source = &live.source, .table = &live.original, .take_changes = take_changes, .self = &live},
         .follower = {.import = import, .source = &dynamodb, .self = &live},
         .progress = {.target = &import->target, .table = view_of_string(name), .room = checkpoint_room(NULL)},
-        .kept = {.job = &import->job, .table = name}};
+        .kept = {.job = &import->job, .losses = &import->copier.losses, .table = name}};
     import->job.unit = "item";
     import->copier.job = live.job;
     import->set_marker = import_writes(import) ? set_marker : NULL;
     import->self = &live;
     if (describe_source(&live) && check_target(&live)) {
+        if (import_writes(import)) {
+            live.extras = table_extras_read(&live.source, live.original.name, live.source_arn,
+                                            live.target != TARGET_EXISTING, &live.arena);
+        }
         if (import->goal == GOAL_FOLLOW) {
             follower_run(&live.follower);
         } else {
@@ -597,5 +603,6 @@ void live_table_import(struct import *import, const struct live_source *source, 
     stream_reader_release(&live.stream);
     item_writer_release(&live.writer);
     kept_items_release(&live.kept);
+    seen_items_release(&live.seen);
     arena_release(&live.arena);
 }

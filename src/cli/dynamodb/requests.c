@@ -133,6 +133,17 @@ struct table_request table_request_run(struct remote *remote, const char *operat
     return request;
 }
 
+struct table_request table_request_try(struct remote *remote, const char *operation, struct view json,
+                                       struct arena *arena) {
+    enum { ATTEMPTS = 4, PAUSE_MS = 100 };
+    struct table_request request = {.operation = operation, .json = json};
+    struct table_request *waiting = &request;
+    for (int64_t made = 1; job_ok(remote->job) && attempt(remote, &waiting, 1, arena) > 0 && made < ATTEMPTS; made++) {
+        job_sleep(remote->job, made * PAUSE_MS);
+    }
+    return request;
+}
+
 struct table_request table_request_about(struct remote *remote, const char *operation, struct view table,
                                          struct arena *arena) {
     struct buffer body = {0};

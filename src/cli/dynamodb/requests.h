@@ -27,6 +27,9 @@ struct view request_end(struct json *json, struct arena *arena);
 bool table_requests_run(struct remote *remote, struct table_request *requests, size_t count, struct arena *arena);
 struct table_request table_request_run(struct remote *remote, const char *operation, struct view json,
                                        struct arena *arena);
+/* For a request that the job can do without. It gives up after a few attempts, and does not fail the job then. */
+struct table_request table_request_try(struct remote *remote, const char *operation, struct view json,
+                                       struct arena *arena);
 /* For a request with no field but TableName. */
 struct table_request table_request_about(struct remote *remote, const char *operation, struct view table,
                                          struct arena *arena);

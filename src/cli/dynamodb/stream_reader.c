@@ -3,7 +3,6 @@
 #include "base/hash.h"
 #include "base/heap.h"
 #include "base/numbers.h"
-#include "cli/dynamodb/aws_client.h"
 #include "server/clock.h"
 
 #include <stdlib.h>
@@ -12,8 +11,6 @@
 enum { SHARDS_AT_ONCE = 32, LIST_PERIOD_MS = 5000 };
 /* A record's time is rounded down to a second, and comes from another of the source's machines than a reply's. */
 enum { RECORD_TIME_ERROR_MS = 2000 };
-
-#define UNREADABLE "the source's stream cannot be read"
 
 enum shard_state { SHARD_SKIPS_TO_END, SHARD_NEEDS_ITERATOR, SHARD_READING, SHARD_ENDED };
 
@@ -32,8 +29,6 @@ static bool works(const struct stream_reader *reader) {
 static bool expect(struct stream_reader *reader, const struct table_request *request, struct arena *arena) {
     if (text_is_among(request->error, "TrimmedDataAccessException ResourceNotFoundException")) {
         reader->status.gap = "the source's stream has dropped unread records";
-    } else if (reader->is_optional && request->reply == NULL) {
-        reader->status.gap = UNREADABLE;
     }
     return works(reader) && table_request_expect(request, reader->source->job, arena);
 }
@@ -184,18 +179,6 @@ bool stream_reader_start(struct stream_reader *reader, struct view arn) {
     return stream_reader_poll(reader);
 }
 
-/* Streams have a host of their own, which a private network may not reach. Unlike other requests, this one is not
- * repeated until the timeout. */
-static bool is_reachable(struct stream_reader *reader) {
-    struct arena arena = {0};
-    struct buffer body = {0};
-    struct json json = request_begin(&body, "StreamArn", reader->arn);
-    struct table_request request = {.operation = "DescribeStream", .json = request_end(&json, &arena)};
-    aws_client_send(reader->source->http, &(struct table_request *){&request}, 1, &arena);
-    arena_release(&arena);
-    return request.status == 200;
-}
-
 bool stream_reader_resume(struct stream_reader *reader, const struct checkpoint *checkpoint) {
     reset(reader, checkpoint->stream_arn);
     reader->ignores_before_ms = max_u64(checkpoint->source_began_ms, RECORD_TIME_ERROR_MS) - RECORD_TIME_ERROR_MS;
@@ -204,10 +187,7 @@ bool stream_reader_resume(struct stream_reader *reader, const struct checkpoint 
         const struct shard_position *shard = &checkpoint->shards[i];
         add_shard(reader, shard->id, shard->has_ended ? SHARD_ENDED : SHARD_NEEDS_ITERATOR, shard->sequence);
     }
-    if (reader->is_optional && !is_reachable(reader)) {
-        reader->status.gap = UNREADABLE;
-    }
-    return works(reader) && stream_reader_poll(reader);
+    return stream_reader_poll(reader);
 }
 
 static void describe_shards(struct stream_reader *reader, bool have_ended, struct checkpoint *checkpoint,

@@ -18,7 +18,6 @@ struct stream_reader {
     struct source_status status;
     struct view arn;
     struct map shards;
-    bool is_optional;           /* a request that is refused is a gap, and does not fail the job */
     uint64_t ignores_before_ms; /* the scan has seen the changes of older records */
     int64_t list_at_ms;         /* when to look for new shards */
     bool has_rewound; /* an iterator has expired since the start, so any number of empty pages may lie ahead */

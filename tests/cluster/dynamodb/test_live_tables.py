@@ -78,7 +78,7 @@ def test_a_table_is_followed_through_splits_and_a_kill():
             first.until(lambda: write() and "now following" in first.said(), "the first copy")
         call(source, "DeleteItem", TableName="orders", Key=item(0, line=0))
         backup = collect(new, folder)["path"]
-        with Import(url, new, "orders", "--follow") as second:
+        with Import(url, new, "orders", "--follow", "--yes") as second:
             second.until(lambda: write() and "now following" in second.said(), "the second copy")
             call(source, "TagResource", ResourceArn=table["TableArn"],
                  Tags=[{"Key": "gramme:buckets", "Value": "auto"}, {"Key": "gramme:split-bytes", "Value": "8000"}])
@@ -91,7 +91,7 @@ def test_a_table_is_followed_through_splits_and_a_kill():
             assert "repaired" not in second.said() and "compared again" not in second.said(), second.said()
 
         copy, ttl, tags = definition(target, "orders")
-        assert ttl == definition(source, "orders")[1] and tags == {"Tags": []}
+        assert ttl == definition(source, "orders")[1] and tags == {"Tags": [{"Key": "team", "Value": "shop"}]}
         assert copy["StreamSpecification"] == table["StreamSpecification"] and copy["DeletionProtectionEnabled"]
         for name in "by-day", "by-shop", "by-late":
             wait_until(lambda: scan(target, "orders", IndexName=name) == scan(source, "orders", IndexName=name), name)

@@ -16,7 +16,7 @@ import sys
 import time
 
 from backup.test_backup import Folder, address, gramme
-from dynamodb.test_dynamodb_data import call, definition, describe, put, scan
+from dynamodb.test_dynamodb_data import call, create, definition, describe, put, scan
 from dynamodb.test_live_tables import KEYS, TARGET, Import
 from harness import WAIT_SECONDS, Cluster, run_tests_on, wait_until
 from support.awkward_dynamodb import KEY_ID, REGION, SECRET
@@ -24,6 +24,7 @@ from support.paged_dynamodb import PagedDynamoDB, number_of
 
 ITEMS, COPIED = 160, 120
 NEW = {"text": {"S": "new"}}
+CLIENT = {"S": "client"}
 # What the importer of release 0.5.0 leaves on a table that it has created from the mock.
 MARKER_OF_0_5_0 = "1 created f6bd24d0aa561b57"
 
@@ -70,7 +71,7 @@ class Move(contextlib.AbstractContextManager):
         call(self.node, operation, ResourceArn=describe(self.node, self.table)["TableArn"], **fields)
 
     def write_as_client(self):
-        put(self.node, self.table, [{"id": {"N": str(number)}, "text": {"S": "client"}} for number in (1, 900)])
+        put(self.node, self.table, [{"id": {"N": str(number)}, "text": CLIENT} for number in (1, 900)])
 
 
 def run_at_once(cluster, *cases, **mock):
@@ -82,29 +83,20 @@ def run_at_once(cluster, *cases, **mock):
         list(pool.map(run, cases))
 
 
-def test_a_resumed_import_continues_its_scan(cluster):
-    def without_a_stream(move):
+def test_a_resumed_import_catches_up(cluster):
+    def without_following(move):
         move.aws.has_stream = False
         move.interrupt()
-        move.start().ends(0, "misses any changes", f"{ITEMS} items imported")
-        assert move.aws.scanned == ITEMS - COPIED and move.is_equal() and not move.tags()
-
-    def with_a_stream(move):
-        move.aws.write(2, {})
-        move.aws.shards[-1][-1][0]["dynamodb"]["ApproximateCreationDateTime"] -= 10
-        move.aws.shards.append([])
-        move.interrupt()
-        for number, attributes in (0, None), (1, NEW):
-            move.aws.write(number, attributes)
-        move.start().ends(0, "cannot confirm", "1 item deleted and 1 overwritten")
-        assert move.aws.scanned == ITEMS - COPIED and move.is_equal() and move.aws.fetched == [0, 1]
+        move.change_copied_items()
+        move.start("--yes").ends(0, "comparing all items", "1 item deleted and 1 overwritten")
+        assert move.is_equal() and not move.tags()
 
     def during_the_copy(move):
         move.interrupt("--follow")
         move.change_copied_items()
         move.aws.shards.append([])
         move.aws.write(2, NEW)
-        follower = move.start("--follow")
+        follower = move.start("--follow", "--yes")
         follower.follows()
         follower.until(move.is_equal, "the stream is applied")
         assert move.aws.scanned == ITEMS - COPIED
@@ -120,17 +112,17 @@ def test_a_resumed_import_continues_its_scan(cluster):
             follower.until(lambda: move.tags() != tags, "another checkpoint")
         move.aws.scanned, move.aws.fetched = 0, []
         move.aws.write(4, NEW)
-        move.start("--follow").until(move.is_equal, "the stream is applied")
+        move.start("--follow", "--yes").until(move.is_equal, "the stream is applied")
         assert move.aws.scanned == 0 and move.aws.fetched == [4]
 
-    run_at_once(cluster, without_a_stream, with_a_stream, during_the_copy, after_the_copy)
+    run_at_once(cluster, without_following, during_the_copy, after_the_copy)
 
 
 def test_a_checkpoint_that_cannot_be_trusted_leads_to_a_whole_scan(cluster):
     def compares_all(move, *words):
         for number, item in (0, None), (1, move.aws.items[1] | NEW):  # the stream has no record of these changes
             move.aws.items[number] = item
-        importer = move.start(*words)
+        importer = move.start(*words, "--yes")
         if "--follow" in words:
             importer.follows()
         else:
@@ -148,19 +140,13 @@ def test_a_checkpoint_that_cannot_be_trusted_leads_to_a_whole_scan(cluster):
         move.aws.faults["GetShardIterator"].append("TrimmedDataAccessException")
         compares_all(move, "--follow")
 
-    def forbidden_stream(move):
-        move.interrupt()
-        move.aws.faults["GetRecords"].append("AccessDeniedException")
+    def no_longer_following(move):
+        move.interrupt("--follow")
         compares_all(move)
 
-    def unreachable_stream(move):
+    def following_now(move):
         move.interrupt()
-        move.aws.faults["DescribeStream"] += [None] * 1000
-        compares_all(move)
-
-    def replacing(move):
-        move.interrupt()
-        compares_all(move, "--replace")
+        compares_all(move, "--follow")
 
     def interrupted_replacement(move):
         move.start().ends(0)
@@ -169,10 +155,10 @@ def test_a_checkpoint_that_cannot_be_trusted_leads_to_a_whole_scan(cluster):
         compares_all(move)
 
     def foreign_checkpoint(move):
-        move.interrupt()
+        move.interrupt("--follow")
         move.change_tags("UntagResource", TagKeys=["gramme:import"])  # as release 0.5.0 does when it finishes
         move.interrupt("--replace")
-        compares_all(move)
+        compares_all(move, "--follow")
 
     def marker_of_0_5_0(move):
         move.interrupt()
@@ -180,8 +166,8 @@ def test_a_checkpoint_that_cannot_be_trusted_leads_to_a_whole_scan(cluster):
         move.change_tags("TagResource", Tags=[{"Key": "gramme:import", "Value": MARKER_OF_0_5_0}])
         compares_all(move)
 
-    run_at_once(cluster, another_stream, trimmed_stream, forbidden_stream, unreachable_stream, replacing,
-                interrupted_replacement, foreign_checkpoint, marker_of_0_5_0)
+    run_at_once(cluster, another_stream, trimmed_stream, no_longer_following, following_now, interrupted_replacement,
+                foreign_checkpoint, marker_of_0_5_0)
 
 
 def answer_on_terminal(move, answer):
@@ -202,19 +188,58 @@ def test_a_resumed_import_loses_no_write_of_a_client_in_silence(cluster):
         move.follow_and_kill()
         move.write_as_client()
         before = move.texts()
-        move.start().ends(0, 'deleting {"id":{"N":"900"}}', 'overwriting {"id":{"N":"1"}}', "1 item deleted")
+        move.start("--yes").ends(0, 'deleting {"id":{"N":"900"}}', 'overwriting {"id":{"N":"1"}}', "1 item deleted")
         assert move.is_equal()
         [file] = (move.home / ".local/state/gramme").iterdir()
-        assert gramme("import", file, "--table", move.table, address(cluster)).returncode == 0
+        assert gramme("import", file, "--table", move.table, "--replace", address(cluster)).returncode == 0
         assert move.texts() == before and file.stat().st_mode & 0o077 == 0
 
     def under_the_backlog(move):
         move.follow_and_kill()
         move.aws.write(1, NEW)
         move.write_as_client()
-        follower = move.start("--follow")
+        follower = move.start("--follow", "--yes")
         follower.until(lambda: move.texts()[1] == NEW["text"], "the stream is applied")
         assert 'overwriting {"id":{"N":"1"}}' in follower.said() and 900 in move.texts()
+
+    def without_a_terminal(move):
+        move.follow_and_kill()
+        move.write_as_client()
+        before = move.texts()
+        move.start().ends(1, "--yes")
+        assert move.texts() == before
+
+    def after_the_backlog(move):
+        move.follow_and_kill()
+        move.write_as_client()
+        follower = move.start("--follow")
+        follower.follows()
+        move.aws.write(1, NEW)
+        follower.ends(1, "--yes")
+        assert move.texts()[1] == CLIENT
+
+    def while_following(move):
+        follower = move.start("--follow")
+        follower.follows()
+        move.write_as_client()
+        move.aws.write(2, NEW)
+        follower.until(lambda: move.texts()[2] == NEW["text"], "the import has replaced its own copy")
+        move.aws.write(1, NEW)
+        follower.ends(1, "--yes")
+        assert move.texts()[1] == CLIENT
+
+    def at_the_cut_over(move):
+        follower = move.start("--follow")
+        follower.follows()
+        move.write_as_client()
+        follower.process.send_signal(signal.SIGUSR1)
+        follower.ends(1, "--yes")
+        assert move.texts()[1] == move.texts()[900] == CLIENT
+
+    def during_the_first_copy(move):
+        move.aws.after_scan = lambda segment: segment == 1 and move.write_as_client()
+        move.start().ends(0)
+        assert move.texts()[1] == CLIENT
 
     def refused(move):
         move.follow_and_kill()
@@ -235,7 +260,33 @@ def test_a_resumed_import_loses_no_write_of_a_client_in_silence(cluster):
             move.start("--replace").ends(1, "invalid item")
         assert len(move.texts()) == 4
 
-    run_at_once(cluster, kept, under_the_backlog, refused, accepted, wrong_reply, count=4)
+    run_at_once(cluster, kept, under_the_backlog, without_a_terminal, after_the_backlog, while_following,
+                at_the_cut_over, during_the_first_copy, refused, accepted, wrong_reply, count=4)
+
+
+def test_tags_and_recovery_are_copied_if_they_can_be_read(cluster):
+    tags = {f"tag{number}": "é" * number for number in range(50)}
+
+    def imported(move, *texts):
+        move.aws.tags = [{"Key": key, "Value": value} for key, value in (tags | {"aws:stack": "shop"}).items()]
+        move.aws.recovery = {"PointInTimeRecoveryStatus": "ENABLED", "RecoveryPeriodInDays": 7}
+        move.start().ends(0, *texts)
+        backups = call(move.node, "DescribeContinuousBackups", TableName=move.table)["ContinuousBackupsDescription"]
+        return move.tags(), backups["PointInTimeRecoveryDescription"].get("RecoveryPeriodInDays")
+
+    def with_rights(move):
+        assert imported(move, "50 tags", "recovery for 7 days") == (tags, 7)
+
+    def without_rights(move):
+        move.aws.faults["ListTagsOfResource"].append("AccessDeniedException")
+        move.aws.faults["DescribeContinuousBackups"] += [501] * 1000
+        assert imported(move, "AccessDeniedException", "HTTP 501") == ({}, None)
+
+    def into_an_existing_table(move):
+        create(move.node, move.table, AttributeDefinitions=[{"AttributeName": "id", "AttributeType": "N"}], Tags=[])
+        assert imported(move, "only to a table that it has created") == ({}, None)
+
+    run_at_once(cluster, with_rights, without_rights, into_an_existing_table, count=4)
 
 
 def test_expiries_in_another_region_do_not_hold_up_the_cut_over(cluster):

@@ -70,6 +70,8 @@ class AwkwardDynamoDB(http.server.ThreadingHTTPServer):
         self.items = {}
         self.shards = [[], [], []]  # of pages; only the last shard is open
         self.has_stream = True
+        self.tags = []
+        self.recovery = {"PointInTimeRecoveryStatus": "DISABLED"}
         self.token = None
         self.expired_tokens = 0
         self.faults = collections.defaultdict(list)  # the next answers to each operation
@@ -100,6 +102,14 @@ class AwkwardDynamoDB(http.server.ThreadingHTTPServer):
 
     def DescribeTimeToLive(self, _):
         return {"TimeToLiveDescription": {"TimeToLiveStatus": "ENABLED", "AttributeName": "t"}}
+
+    def ListTagsOfResource(self, request):
+        first = int(request.get("NextToken", 0))
+        end = first + 10
+        return {"Tags": self.tags[first:end]} | ({"NextToken": str(end)} if self.tags[end:] else {})
+
+    def DescribeContinuousBackups(self, _):
+        return {"ContinuousBackupsDescription": {"PointInTimeRecoveryDescription": self.recovery}}
 
     def found(self, numbers):
         return [self.items[number] for number in numbers if self.items.get(number)]

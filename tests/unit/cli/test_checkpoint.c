@@ -77,9 +77,12 @@ static void test_a_checkpoint_is_not_used_once_its_stream_may_be_trimmed(void **
     const uint64_t hour_ms = UINT64_C(3600) * 1000;
     struct live_progress progress = {
         .checkpoint = {.follows = true, .stream_arn = VIEW("s"), .current_ms = unix_time_ms() - 22 * hour_ms}};
-    assert_null(live_progress_obstacle(&progress, true, VIEW("s")));
+    assert_null(live_progress_obstacle(&progress, VIEW("s")));
+    progress.checkpoint.follows = false;
+    assert_non_null(live_progress_obstacle(&progress, VIEW("s")));
+    progress.checkpoint.follows = true;
     progress.checkpoint.current_ms -= 2 * hour_ms;
-    assert_non_null(live_progress_obstacle(&progress, true, VIEW("s")));
+    assert_non_null(live_progress_obstacle(&progress, VIEW("s")));
 }
 
 int main(void) {
