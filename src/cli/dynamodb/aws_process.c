@@ -8,6 +8,7 @@
 
 #include <errno.h>
 #include <signal.h>
+#include <stdio.h>
 
 /* The AWS CLI also renews keys 15 minutes before they expire. */
 enum { RENEWAL_LEAD_MS = 15 * 60 * 1000, PAUSE_MS_MIN = 1000, PAUSE_MS_MAX = 60 * 1000 };

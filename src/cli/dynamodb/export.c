@@ -16,6 +16,7 @@
 #include <inttypes.h>
 #include <time.h>
 #include <unistd.h>
+#include <zlib.h>
 
 struct segment {
     const char *name; /* of its file, within the export's folder */

@@ -8,11 +8,7 @@
 #define GRAMME_CLI_DYNAMODB_EXPORT_FILES_H
 
 #include "base/arena.h"
-#include "base/buffer.h"
 #include "cli/remote/job.h"
-
-#include <stdio.h>
-#include <zlib.h>
 
 #define EXPORT_SUMMARY   "manifest-summary"
 #define EXPORT_FILE_LIST "manifest-files"
@@ -29,28 +25,7 @@ struct file_md5 {
 /* Fails the job if the file cannot be read. */
 bool file_md5(struct job *job, const char *path, struct arena *arena, struct file_md5 *ret_md5);
 
-/* Whether a regular file begins with an item or a record of an export, plain or gzipped, or cannot be read. */
+/* Whether a regular file begins with items in one of their forms, plain or gzipped, or cannot be read. */
 bool file_may_have_items(const char *path);
-
-enum file_state { FILE_PLAIN, FILE_BETWEEN_MEMBERS, FILE_IN_MEMBER };
-
-/* Reads a text file, which may be compressed with gzip. */
-struct line_reader {
-    struct job *job;
-    const char *path;
-    FILE *file;
-    enum file_state state; /* a gzip file is a series of members */
-    z_stream inflater;
-    struct buffer raw; /* read from the file, but not yet in `input` */
-    struct buffer input;
-    size_t taken; /* the bytes at the start of `input` that the last line had */
-    uint64_t number;
-};
-
-/* Call line_reader_close() in either case. */
-bool line_reader_open(struct line_reader *reader, struct job *job, const char *path);
-void line_reader_close(struct line_reader *reader);
-/* The next line that is not blank, without a byte order mark. Returns false at the end, or if the job has failed. */
-bool line_reader_next(struct line_reader *reader, struct view *ret_line);
 
 #endif

@@ -1,92 +1,53 @@
-#include "cli/dynamodb/import_plan.h"
-#include "cli/dynamodb/item_writer.h"
-#include "cli/dynamodb/transfer.h"
-#include "dynamodb/request/item_json.h"
-#include "items/text.h"
-#include "server/clock.h"
-#include "tables/layout.h"
 #include "base/hash.h"
 #include "base/heap.h"
+#include "cli/dynamodb/files/item_records.h"
+#include "cli/dynamodb/files/overwrite_guard.h"
+#include "cli/dynamodb/files/text_reader.h"
+#include "cli/dynamodb/import_plan.h"
+#include "cli/dynamodb/item_reads.h"
+#include "cli/dynamodb/transfer.h"
+#include "dynamodb/request/item_json.h"
+#include "server/clock.h"
+#include "tables/layout.h"
 
 #include <inttypes.h>
-
-#define KEY_ADVICE "create the table with the keys of the exported one"
+#include <sys/stat.h>
 
 enum { REMEMBERED_KEYS = 1 << 20 };
+
+/* The requests for other tables that a file has. */
+struct other_requests {
+    uint64_t count;
+    struct view first_table;
+    bool have_several_tables;
+};
 
 struct table_import {
     struct job *job;
     struct table table;
     struct import_plan plan;
     struct item_writer writer;
+    struct kept_items kept;
+    struct overwrite_guard guard;
     bool only_checks;
     uint64_t puts;
     uint64_t deletions;
     uint64_t repeated_keys;
     struct digest *recent_keys; /* a key displaces an earlier one in the same place */
-    struct arena arena;         /* of one line */
+    bool has_skipped_requests;
+    const char *incomplete_scan; /* the last file that ends before the last page of its scan, or NULL */
+    bool has_complete_scan;
+    struct arena arena; /* of one record */
 };
 
-struct record {
-    enum item_change_kind kind;
-    struct attribute item;
+struct file_import {
+    struct table_import *import;
+    const struct data_file *file;
+    struct record_reader records;
+    uint64_t changes;
+    struct other_requests others;
+    enum record_kind last_page; /* RECORD_NOTHING if the file has no pages */
 };
-
-/* A second item would be dropped, and a misspelt NewImage would turn the record into a deletion. */
-static struct view ambiguity_of(const struct json_value *json, const struct json_value *image, struct arena *arena) {
-    for (const struct json_value *field = json->first; field != NULL; field = field->next) {
-        const bool is_image = view_equal(field->name, VIEW("Item")) || view_equal(field->name, VIEW("NewImage"));
-        const bool fits_deletion =
-            field == member(json, "Keys") || field == member(json, "OldImage") || field == member(json, "Metadata");
-        if (field->kind == JSON_IS_OBJECT && field != image && (is_image || (image == NULL && !fits_deletion))) {
-            return FORMAT(arena, "unexpected %; a line has one \"Item\", or \"Keys\" and at most one \"NewImage\"",
-                          view_of_string(quote(field->name).text));
-        }
-    }
-    return VIEW("");
-}
-
-/* An item that is older than a global index can have an unsuitable value under that index's key. */
-static struct view put_problem(const struct table *table, struct attribute item, struct arena *arena) {
-    const struct view problem = item_problem(table, item, NO_ATTRIBUTE, arena);
-    return problem.size > 0 && item_problem(table, item, item, arena).size == 0
-               ? FORMAT(arena,
-                        "%; if the item is older than this index, delete the index, and add it again after the import",
-                        problem)
-               : problem;
-}
-
-/* A full export has `Item`. An incremental one has `Keys`, and `NewImage` unless the item was deleted. Returns what is
- * wrong with the line, or an empty text. The cluster checks the same, but could not say which line is at fault. */
-static struct view read_record(struct table_import *import, struct view line, struct record *ret_record) {
-    struct item_reader reader = {.arena = &import->arena};
-    const struct json_value *json = NULL;
-    const char *problem = json_value_parse(line, SIZE_MAX, &import->arena, &json);
-    if (problem != NULL) {
-        return FORMAT(&import->arena, "not one JSON object (%)", view_of_string(problem));
-    }
-    const struct json_value *image = member(json, member(json, "Keys") != NULL ? "NewImage" : "Item");
-    const struct json_value *attributes = image != NULL ? image : member(json, "Keys");
-    if (attributes == NULL || attributes->kind != JSON_IS_OBJECT) {
-        return VIEW("expected {\"Item\": {...}}, or a record of an incremental export with \"Keys\"");
-    }
-    const struct view ambiguity = ambiguity_of(json, image, &import->arena);
-    if (ambiguity.size > 0) {
-        return ambiguity;
-    }
-    if (member(json, "Keys") != NULL && member(json, "Keys")->count > table_primary(&import->table)->key_count) {
-        return VIEW("\"Keys\" has more attributes than the table's key; " KEY_ADVICE);
-    }
-    *ret_record = (struct record){.kind = image != NULL ? CHANGE_PUT : CHANGE_DELETE,
-                                  .item = item_from_json(&reader, attributes)};
-    if (reader.problem.size > 0) {
-        return reader.is_malformed
-                   ? FORMAT(&import->arena, "not DynamoDB JSON, such as {\"id\": {\"N\": \"7\"}} (%)", reader.problem)
-                   : reader.problem;
-    }
-    return image != NULL ? put_problem(&import->table, ret_record->item, &import->arena)
-                         : key_problem(&import->table, table_primary(&import->table), ret_record->item, &import->arena);
-}
 
 static void show_progress(struct table_import *import) {
     const uint64_t done = import->only_checks ? import->puts + import->deletions : import->writer.written;
@@ -104,6 +65,13 @@ static void check_refusal(struct table_import *import) {
     }
 }
 
+static bool fail_at(const struct file_import *reading, struct text_place place, struct view problem) {
+    struct arena *arena = &reading->import->arena;
+    return job_fail(reading->import->job, "%s, line %" PRIu64 "%s: %s", reading->file->path, place.line,
+                    place.column > 1 ? arena_printf(arena, ", column %" PRIu64, place.column) : "",
+                    arena_string(arena, problem));
+}
+
 static bool repeats_key(struct table_import *import, struct attribute item) {
     const struct digest key = hash128(row_of_item(&import->table, table_primary(&import->table), item, &import->arena));
     struct digest *place = &import->recent_keys[key.low % REMEMBERED_KEYS];
@@ -112,43 +80,126 @@ static bool repeats_key(struct table_import *import, struct attribute item) {
     return repeats;
 }
 
-static void import_line(struct table_import *import, const struct data_file *file, const struct line_reader *reader,
-                        struct view line) {
-    struct record record = {0};
-    struct view problem = read_record(import, line, &record);
-    if (problem.size == 0 && record.kind == CHANGE_PUT && repeats_key(import, record.item)) {
-        import->repeated_keys += file->is_listed ? 0 : 1;
-        if (file->is_of_full_export) {
-            problem = VIEW("the item would overwrite another item of the export; " KEY_ADVICE);
+static struct attribute old_item_of(struct table_import *import, const struct item_record *record) {
+    struct item_reader reader = {.arena = &import->arena};
+    const struct attribute item =
+        import->guard.compares && record->old_item != NULL ? item_from_json(&reader, record->old_item) : NO_ATTRIBUTE;
+    return reader.problem.size == 0 ? item : NO_ATTRIBUTE;
+}
+
+static void take_change(struct file_import *reading, const struct item_record *record, struct text_place place) {
+    struct table_import *import = reading->import;
+    const struct guarded_change change = {.kind = record->kind == RECORD_PUT ? CHANGE_PUT : CHANGE_DELETE,
+                                          .item = record->item,
+                                          .old_item = old_item_of(import, record),
+                                          .repeats_key = repeats_key(import, record->item)};
+    if (change.kind == CHANGE_PUT && change.repeats_key) {
+        import->repeated_keys += reading->file->is_listed ? 0 : 1;
+        if (reading->file->is_of_full_export) {
+            (void)fail_at(reading, place, VIEW("the item would overwrite another item of the export; " KEY_ADVICE));
+            return;
         }
     }
-    if (problem.size > 0) {
-        job_fail(import->job, "%s, line %" PRIu64 ": %s", reader->path, reader->number,
-                 arena_string(&import->arena, problem));
-        return;
-    }
-    if (!import->only_checks && !item_writer_add(&import->writer, record.kind, record.item)) {
+    if (!import->only_checks && !overwrite_guard_add(&import->guard, change)) {
         check_refusal(import);
     }
-    import->puts += record.kind == CHANGE_PUT ? 1 : 0;
-    import->deletions += record.kind == CHANGE_DELETE ? 1 : 0;
+    reading->changes++;
+    import->puts += change.kind == CHANGE_PUT ? 1 : 0;
+    import->deletions += change.kind == CHANGE_DELETE ? 1 : 0;
     show_progress(import);
 }
 
-static void import_file(struct table_import *import, const struct data_file *file) {
-    struct line_reader reader;
-    uint64_t count = 0;
-    (void)line_reader_open(&reader, import->job, file->path);
-    for (struct view line; line_reader_next(&reader, &line); count++) {
-        import_line(import, file, &reader, line);
-        arena_reset(&import->arena);
+static void count_other_request(struct other_requests *others, struct view table, struct arena *arena) {
+    if (others->count++ == 0) {
+        others->first_table = arena_copy(arena, table);
     }
-    line_reader_close(&reader);
-    if (file->is_listed && count != file->item_count) {
-        job_fail(import->job, "%s has %" PRIu64 " items, but its manifest lists %" PRIu64, file->path, count,
+    others->have_several_tables |= !view_equal(table, others->first_table);
+}
+
+static bool take_piece(void *self, const struct json_piece *piece) {
+    struct file_import *reading = self;
+    struct table_import *import = reading->import;
+    struct item_record record;
+    const struct view problem = item_record_read(&reading->records, piece, &import->arena, &record);
+    if (problem.size > 0) {
+        return fail_at(reading, piece->place, problem);
+    }
+    if (record.kind == RECORD_PUT || record.kind == RECORD_DELETION) {
+        take_change(reading, &record, piece->place);
+    } else if (record.kind == RECORD_OF_OTHER_TABLE) {
+        count_other_request(&reading->others, piece->list->name, &import->plan.arena);
+    } else if (record.kind != RECORD_NOTHING) {
+        reading->last_page = record.kind;
+    }
+    arena_reset(&import->arena);
+    return job_ok(import->job);
+}
+
+static struct file_import read_file(struct table_import *import, const struct data_file *file, struct view table_name) {
+    struct file_import reading = {
+        .import = import, .file = file, .records = {.table = &import->table, .name_in_file = table_name}};
+    struct json_stream *stream = json_stream_new(take_piece, &reading);
+    struct text_reader reader;
+    bool goes_on = text_reader_open(&reader, import->job, file->path);
+    for (struct view text; goes_on && text_reader_next_part(&reader, &text);) {
+        goes_on = json_stream_feed(stream, text);
+    }
+    if (job_ok(import->job) && !(goes_on && json_stream_finish(stream))) {
+        struct text_place place;
+        const struct view problem = json_stream_problem(stream, &place);
+        (void)fail_at(&reading, place, problem);
+    }
+    text_reader_close(&reader);
+    json_stream_free(stream);
+    return reading;
+}
+
+/* Like a scan of a table with another name, a single file of requests for one table can only be meant for this one.
+ * That is known only at the file's end, and a pipe cannot be read again. */
+static bool is_for_renamed_table(const struct file_import *reading) {
+    struct stat status;
+    return reading->import->plan.count == 1 && reading->changes == 0 && reading->others.count > 0 &&
+           !reading->others.have_several_tables && stat(reading->file->path, &status) == 0 && S_ISREG(status.st_mode);
+}
+
+static void import_file(struct table_import *import, const struct data_file *file) {
+    struct job *job = import->job;
+    struct file_import reading = read_file(import, file, import->table.name);
+    if (job_ok(job) && is_for_renamed_table(&reading)) {
+        job_print(job, "note: the requests in %s are for the table %s", file->path,
+                  quote(reading.others.first_table).text);
+        reading = read_file(import, file, reading.others.first_table);
+    }
+    if (!job_ok(job)) {
+        return;
+    }
+    import->has_skipped_requests |= reading.others.count > 0;
+    import->has_complete_scan |= reading.last_page == RECORD_LAST_PAGE_END;
+    import->incomplete_scan = reading.last_page == RECORD_PAGE_END ? file->path : import->incomplete_scan;
+    if (file->is_listed && reading.changes != file->item_count) {
+        job_fail(job, "%s has %" PRIu64 " items, but its manifest lists %" PRIu64, file->path, reading.changes,
                  file->item_count);
-    } else if (!file->is_listed && count == 0 && job_ok(import->job)) {
-        command_complain(import->job->command, "%s has no items", file->path);
+    } else if (reading.others.count > 0) {
+        command_complain(job->command, "%s: leaving out %" PRIu64 " request%s for the table %s%s", file->path,
+                         reading.others.count, plural(reading.others.count), quote(reading.others.first_table).text,
+                         reading.others.have_several_tables ? " and others" : "");
+    } else if (!file->is_listed && reading.changes == 0) {
+        command_complain(job->command, "%s has no items", file->path);
+    }
+}
+
+/* The names of files do not say which page follows which, so one last page may complete all others. */
+static void report_incomplete_scan(struct table_import *import) {
+    if (import->has_complete_scan) {
+        job_print(import->job,
+                  "warning: %s ends with a LastEvaluatedKey or NextToken, so it is incomplete unless another file has "
+                  "its next page",
+                  import->incomplete_scan);
+    } else {
+        job_fail(import->job,
+                 "%s is incomplete: its last page has a LastEvaluatedKey or NextToken, so the source may have more "
+                 "items. Import the following pages too, or scan again without --max-items, --limit and --no-paginate",
+                 import->incomplete_scan);
     }
 }
 
@@ -158,6 +209,9 @@ static void print_result(struct table_import *import, int64_t began_ms) {
     if (import->repeated_keys > 0) {
         job_print(import->job, "warning: at least %" PRIu64 " item%s had the key of an earlier one; the last one wins",
                   import->repeated_keys, plural(import->repeated_keys));
+    }
+    if (records == 0 && import->has_skipped_requests) {
+        job_fail(import->job, "no request is for the table %s, so nothing was imported; check --table", name);
     }
     if (!job_ok(import->job)) {
         if (import->writer.written > 0) {
@@ -169,26 +223,39 @@ static void print_result(struct table_import *import, int64_t began_ms) {
         job_print(import->job, "%" PRIu64 " item%s written to %s and %" PRIu64 " deleted, in %.1f s", import->puts,
                   plural(import->puts), name, import->deletions, (double)(clock_now_ms() - began_ms) / 1000);
     }
+    if (job_ok(import->job) && import->incomplete_scan != NULL) {
+        report_incomplete_scan(import);
+    }
 }
 
-void table_import(struct remote *remote, const char *table, const char *source, bool only_checks) {
+void table_import(struct remote *remote, struct losses *losses, const char *table, const char *source,
+                  bool only_checks) {
     const int64_t began_ms = clock_now_ms();
-    struct table_import import = {.job = remote->job, .only_checks = only_checks};
+    struct table_import import = {.job = remote->job,
+                                  .only_checks = only_checks,
+                                  .writer = {.remote = remote, .table = &import.table},
+                                  .kept = {.job = remote->job, .losses = losses, .table = table},
+                                  .guard = {.writer = &import.writer, .kept = &import.kept}};
+    import.job->unit = "item";
+    losses->need_consent = true;
     const struct json_value *description =
         table_describe(remote, view_of_string(table),
                        "; create it first, because an export does not define keys or indexes", &import.plan.arena);
     if (description != NULL && import_plan_make(&import.plan, import.job, source)) {
         import.table = table_of_description(description, &import.plan.arena);
         import.recent_keys = heap_take_zeroed(REMEMBERED_KEYS * sizeof(*import.recent_keys));
-        import.writer = (struct item_writer){.remote = remote, .table = &import.table};
+        import.guard.compares = !only_checks && !losses->are_wanted && table_has_items(remote, import.table.name);
         for (size_t i = 0; i < import.plan.count && job_ok(import.job); i++) {
             import_file(&import, &import.plan.files[i]);
         }
-        (void)item_writer_flush(&import.writer);
+        (void)overwrite_guard_flush(&import.guard);
         check_refusal(&import);
+        losses_report(losses, import.job);
         print_result(&import, began_ms);
         heap_give(import.recent_keys);
     }
+    overwrite_guard_release(&import.guard);
+    kept_items_release(&import.kept);
     item_writer_release(&import.writer);
     arena_release(&import.plan.arena);
     arena_release(&import.arena);

@@ -1,5 +1,6 @@
 #include "cli/dynamodb/import_plan.h"
 
+#include "cli/dynamodb/files/text_reader.h"
 #include "cli/dynamodb/requests.h"
 
 #include <dirent.h>
@@ -55,14 +56,14 @@ static bool exists(struct search *search, const char *folder, const char *name) 
 
 /* Joins the lines of a small file. */
 static struct view read_text(struct search *search, const char *path) {
-    struct line_reader reader;
+    struct text_reader reader;
     struct buffer text = {0};
     struct view line;
-    (void)line_reader_open(&reader, search->job, path);
-    while (buffer_size(&text) < SUMMARY_BYTES_MAX && line_reader_next(&reader, &line)) {
+    (void)text_reader_open(&reader, search->job, path);
+    while (buffer_size(&text) < SUMMARY_BYTES_MAX && text_reader_next_line(&reader, &line)) {
         buffer_append_view(&text, line);
     }
-    line_reader_close(&reader);
+    text_reader_close(&reader);
     return arena_adopt(search->arena, &text);
 }
 
@@ -124,7 +125,7 @@ static const char *find_data_file(struct search *search, const struct export *ex
 }
 
 /* Returns the file's number of items. */
-static uint64_t add_listed_file(struct search *search, const struct export *export, const struct line_reader *list,
+static uint64_t add_listed_file(struct search *search, const struct export *export, const struct text_reader *list,
                                 struct view line) {
     const struct json_value *entry = NULL;
     struct data_file file = {.is_listed = true, .is_of_full_export = !export->is_incremental};
@@ -132,7 +133,7 @@ static uint64_t add_listed_file(struct search *search, const struct export *expo
         member_text(entry, "dataFileS3Key").size == 0 ||
         !view_to_uint64(member_text(entry, "itemCount"), &file.item_count)) {
         job_fail(search->job, "%s, line %" PRIu64 ": expected JSON with dataFileS3Key and itemCount", list->path,
-                 list->number);
+                 list->line);
         return 0;
     }
     file.md5 = member_text(entry, "md5Checksum");
@@ -153,17 +154,17 @@ static void add_files_of(struct search *search, const struct export *export) {
     }
     const uint64_t expected = text_number(member_text(export->summary, "itemCount"));
     uint64_t listed = 0;
-    struct line_reader list;
-    (void)line_reader_open(&list, search->job,
+    struct text_reader list;
+    (void)text_reader_open(&list, search->job,
                            arena_printf(search->arena, "%s/" EXPORT_FILE_LIST ".json", export->folder));
-    for (struct view line; line_reader_next(&list, &line);) {
+    for (struct view line; text_reader_next_line(&list, &line);) {
         listed += add_listed_file(search, export, &list, line);
     }
     if (listed != expected) {
         job_fail(search->job, "%s lists %" PRIu64 " items, but its summary has %" PRIu64 "; download the export again",
                  list.path, listed, expected);
     }
-    line_reader_close(&list);
+    text_reader_close(&list);
     search->plan->item_count += listed;
     if (job_ok(search->job)) {
         job_print(search->job, "%s: %s export with %" PRIu64 " item%s", export->folder,
@@ -280,7 +281,7 @@ static bool has_ending(const char *path, struct view endings) {
     return false;
 }
 
-/* Ion and Zstandard files are included, so that the import names their format instead of finding nothing. */
+/* Ion files are included, so that the import names their format instead of finding nothing. */
 static bool is_data_file(const char *path) {
     return basename(path)[0] != '.' && has_ending(path, VIEW(".json .jsonl .ndjson .gz .ion .zst"));
 }
@@ -301,7 +302,8 @@ static void leave_out(struct search *search, const char *path, const char *reaso
 
 static void add_plain_file(struct search *search, const char *path) {
     struct stat status;
-    if (has_ending(path, VIEW(".gz")) && stat(path, &status) == 0 && S_ISREG(status.st_mode) && status.st_size == 0) {
+    if (has_ending(path, VIEW(".gz .zst")) && stat(path, &status) == 0 && S_ISREG(status.st_mode) &&
+        status.st_size == 0) {
         job_fail(search->job, "%s is truncated to 0 bytes; download it again", path);
     }
     add_file(search->plan, (struct data_file){.path = path});
@@ -312,7 +314,8 @@ static void plan_plain_files(struct search *search, const char *folder) {
     for (size_t i = 0; i < search->files.count && job_ok(search->job); i++) {
         const char *path = search->files.all[i];
         if (!is_data_file(path)) {
-            leave_out(search, path, "its name starts with a dot, or does not end in .json, .jsonl, .ndjson or .gz");
+            leave_out(search, path,
+                      "its name starts with a dot, or does not end in .json, .jsonl, .ndjson, .gz or .zst");
         } else if (strstr(path, "AWSDynamoDB/") != NULL && strstr(path + strlen(folder), "/data/") != NULL) {
             job_fail(search->job,
                      "%s belongs to an export whose manifests are missing; download them, or name the file's own "
@@ -328,17 +331,17 @@ static void plan_plain_files(struct search *search, const char *folder) {
 }
 
 static void add_listed_names(struct search *search, const struct export *export) {
-    struct line_reader list;
-    (void)line_reader_open(&list, search->job,
+    struct text_reader list;
+    (void)text_reader_open(&list, search->job,
                            arena_printf(search->arena, "%s/" EXPORT_FILE_LIST ".json", export->folder));
-    for (struct view line; line_reader_next(&list, &line);) {
+    for (struct view line; text_reader_next_line(&list, &line);) {
         const struct json_value *entry = NULL;
         if (json_value_parse(line, SIZE_MAX, search->arena, &entry) == NULL) {
             add_path(search, &search->listed,
                      basename(arena_string(search->arena, member_text(entry, "dataFileS3Key"))));
         }
     }
-    line_reader_close(&list);
+    text_reader_close(&list);
 }
 
 static int compare_names(const void *first, const void *second) {

@@ -1,6 +1,7 @@
 #include "dynamodb/request/json_value.h"
 
 #include "base/utf8.h"
+#include "dynamodb/request/json_surrogates.h"
 
 #include <yajl/yajl_parse.h>
 
@@ -82,42 +83,6 @@ static int on_end(void *self) {
     return 1;
 }
 
-enum surrogate { NO_SURROGATE, HIGH_SURROGATE, LOW_SURROGATE };
-enum { UNICODE_ESCAPE_BYTES = 6 };
-
-static enum surrogate surrogate_at(struct view text, size_t at) {
-    if (text.size - at < UNICODE_ESCAPE_BYTES || text.data[at] != '\\' || text.data[at + 1] != 'u' ||
-        (text.data[at + 2] | 0x20) != 'd') {
-        return NO_SURROGATE;
-    }
-    const struct view digits = VIEW("0123456789abcdefABCDEF");
-    for (size_t i = 3; i < UNICODE_ESCAPE_BYTES; i++) {
-        if (view_find(digits, text.data[at + i]) == digits.size) {
-            return NO_SURROGATE;
-        }
-    }
-    const uint8_t digit = text.data[at + 3] | 0x20;
-    return digit < '8' ? NO_SURROGATE : digit < 'c' ? HIGH_SURROGATE : LOW_SURROGATE;
-}
-
-/* YAJL turns half a surrogate pair into a question mark, but can swallow the next character with it. So each such
- * escape becomes that of a question mark first, in a copy of the document. */
-static struct view without_lone_surrogates(struct view document, struct arena *arena) {
-    uint8_t *copy = NULL;
-    size_t at = 0;
-    while ((at += view_find(view_slice(document, at, document.size - at), '\\')) + 1 < document.size) {
-        const enum surrogate first = surrogate_at(document, at);
-        if (first == HIGH_SURROGATE && surrogate_at(document, at + UNICODE_ESCAPE_BYTES) == LOW_SURROGATE) {
-            at += UNICODE_ESCAPE_BYTES;
-        } else if (first != NO_SURROGATE) {
-            copy = copy != NULL ? copy : memcpy(arena_take(arena, document.size), document.data, document.size);
-            memcpy(copy + at, VIEW("\\u003f").data, UNICODE_ESCAPE_BYTES);
-        }
-        at += 2;
-    }
-    return copy != NULL ? view_of(copy, document.size) : document;
-}
-
 const char *json_value_parse(struct view document, size_t bytes_max, struct arena *arena,
                              const struct json_value **ret_value) {
     static const yajl_callbacks callbacks = {.yajl_null = on_null,
@@ -129,7 +94,7 @@ const char *json_value_parse(struct view document, size_t bytes_max, struct aren
                                              .yajl_end_map = on_end,
                                              .yajl_start_array = on_list,
                                              .yajl_end_array = on_end};
-    document = without_lone_surrogates(document, arena);
+    document = json_without_lone_surrogates(document, arena);
     const struct view byte_order_mark = VIEW("\xef\xbb\xbf");
     const size_t skipped = view_starts_with(document, byte_order_mark) ? byte_order_mark.size : 0;
     const size_t values_max = bytes_max / sizeof(struct json_value);

@@ -244,7 +244,7 @@ def test_exports_and_plain_files_are_imported():
         assert "items.jsonl may have items" in run("import", folder, "copy", code=1)
         run("import", folder / "s3", "copy")
         assert scan(node, "copy") == in_order([EVERY_TYPE, item(1, v=2), *items[3:]])
-        assert "1 item written to source and 1 deleted" in run("import", export.parent / "b", "source")
+        assert "1 item written to source and 1 deleted" in run("import", export.parent / "b", "source", "--replace")
 
         (folder / "s3" / files[0]["dataFileS3Key"]).write_bytes(data[1])
         assert "does not match the checksum" in run("import", export, "copy", code=1)
@@ -288,6 +288,7 @@ def test_an_import_drops_nothing_silently():
         ({"a.json": a, "B.JSON": b, ".DS_Store": b"\0"}, 0, "2 items"),
         ({"a.json": a, "README": b"Orders"}, 0, "README"),
         *[({"a.json": a, name: b}, 1, name) for name in ("part-0001", ".b.json", "b.json.gz.6eF5b5da")],
+        ({"a.json": a, "b.txt": json.dumps([item("b")]).encode("utf-16")}, 1, "b.txt may have items"),
         ({"a.json": a, "b.zip": b"PK"}, 1, "b.zip"),
         ({"a.json": lines_of([{"Item": item("a", shop="")}])}, 1, "add it again after the import"),
         ({"a.json": a + a}, 0, "at least 1 item had the key"),
