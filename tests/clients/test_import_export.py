@@ -159,7 +159,7 @@ def test_wrong_files_are_explained_and_write_nothing():
     cases = [(b"", "is empty"), (good[:7], "truncated"), (good[:len(good) // 2], "is truncated"),
              (good[:-3], "is truncated"), (good.replace(b"no name", b"no game"), "checksum is wrong"),
              (good[:9] + b"\x63" + good[10:], "is damaged before byte 10"), (good + good, "follow the end"),
-             (b"REDIS0042\x63", "RDB version 42 and a record of type 99"), (gzip.compress(good), "gunzip"),
+             (b"REDIS0042\x63", "RDB version 42 and a record of type 99"), (gzip.compress(good)[:-5], "truncated"),
              (harness.encode("SELECT", 0), "append-only"), (good + harness.encode("DEL", "k"), "append-only"),
              (b"file appendonly.aof.1.base.rdb seq 1 type b\n", "manifest"), (b'{"key": "value"}', "not an RDB file")]
     with start_gramme() as cluster:
@@ -175,6 +175,10 @@ def test_wrong_files_are_explained_and_write_nothing():
         assert "is a Gramme node" in gramme("import", f"redis://{target}", target, code=1)
         assert "needs a running server" in gramme("import", path, target, "--follow", code=2)
         assert ask(cluster.nodes[0], "DBSIZE") == 0
+        with open(path, "wb") as file:
+            file.write(gzip.compress(good))
+        gramme("import", path, target)
+        assert "no differences" in gramme("import", f"{FILES}/redis-7.2.rdb", target, "--verify")
 
 
 def test_what_cannot_be_imported_is_named():

@@ -150,7 +150,7 @@ EXTRA_SYMBOLS = {
     "base/sort.c": {"bsearch"},
     "base/pattern.c": {"memmem"},  # searches in linear time
     "items/condition.c": {"memmem"},
-    "store/patch.c": {"memmem"},
+    "store/patch.c": {"memchr"},
     "dynamodb/json_value.c": {f"yajl_{name}" for name in ("alloc", "config", "parse", "complete_parse", "free")},
     "dynamodb/reply.c": {"crc32_z"},
     "dynamodb/gzip.c": {"inflateInit2_", "inflate", "inflateReset", "inflateEnd"},  # from memory to memory

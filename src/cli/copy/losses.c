@@ -18,7 +18,7 @@ bool losses_ask(struct losses *losses, struct job *job, const char *name) {
                job->target_name, name);
     losses->has_consent = question_can_be_asked() && question_continue();
     return losses->has_consent ||
-           job_fail(job, "stopped before that change. --verify lists the differences, and --yes accepts them");
+           job_fail(job, "stopped before that change. With --yes, the %s makes all such changes", job->command->name);
 }
 
 bool losses_admit(struct losses *losses, struct job *job, enum loss_kind kind, const char *name_format, ...) {

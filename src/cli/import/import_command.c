@@ -59,12 +59,11 @@ static int run_from_server(struct import *import, const struct option *options, 
 }
 
 static int run_into_table(struct import *import, const char *table, const char *path) {
-    if (import->replaces || import->goal == GOAL_VERIFY) {
-        return command_usage_error(import->job.command, "--table cannot be used with --replace or --verify: it always "
-                                                        "overwrites items with the same key, and keeps all others");
+    if (import->goal == GOAL_VERIFY) {
+        return command_usage_error(import->job.command, "files cannot be compared with a table; leave out --verify");
     }
     if (remote_open_gramme(&import->target, &import->job, &import->target_address)) {
-        table_import(&import->target, table, path, import->goal == GOAL_CHECK);
+        table_import(&import->target, &import->copier.losses, table, path, import->goal == GOAL_CHECK);
     }
     return import->job.exit_code;
 }
@@ -184,7 +183,7 @@ const struct command command_import = {
     .name = "import",
     .arguments = "SOURCE [--check | --verify | --replace] [HOST:PORT]\n"
                  "       gramme import URL --follow [--scan | --quick] [--replace] [HOST:PORT]\n"
-                 "       gramme import FOLDER --table NAME [--check] [HOST:PORT]\n"
+                 "       gramme import PATH --table NAME [--check | --replace] [HOST:PORT]\n"
                  "       gramme import ENDPOINT --table NAME [--follow | --verify] [HOST:PORT]",
     .summary = "copy data from Redis, Valkey or DynamoDB, or from their files",
     .help = "Copies all databases into Gramme, with TTLs, groups and functions, and names\n"
@@ -193,7 +192,7 @@ const struct command command_import = {
             "it has a key of the same name. It asks before it deletes or overwrites what a\n"
             "client may have written. Without a terminal, the answer is no.\n"
             "\n"
-            "  SOURCE       an RDB file such as dump.rdb, or a URL\n"
+            "  SOURCE       an RDB file such as dump.rdb[.gz], or a URL\n"
             "  URL          redis://[[USER]:PASSWORD@]HOST[:PORT], or rediss:// for TLS; of a\n"
             "               Redis Cluster, any node\n"
             "  HOST:PORT    any node of Gramme (default: the node that the package runs on\n"
