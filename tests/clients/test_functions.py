@@ -59,7 +59,7 @@ def test_an_import_keeps_a_library_whose_replacement_is_refused():
         for name in "ab":
             ask(node, "FUNCTION", "LOAD", library(name, name))
         redis("FUNCTION", "LOAD", library("a", "b", 2))
-        assert "kept the previous version" in gramme("import", redis.url, address(node), code=1)
+        assert "kept the previous version" in gramme("import", redis.url, address(node), "--yes", code=1)
         assert ask(node, "FCALL", "a", 0) == ask(node, "FCALL", "b", 0) == 1
 
 
