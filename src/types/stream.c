@@ -1,6 +1,6 @@
 /* The commands that add, remove and list the entries of a stream (stream_layout.h). */
 #include "types/commands.h"
-#include "types/stream_call.h"
+#include "types/stream_policy.h"
 
 /* Call this after the last change. `deleted` is the greatest id that XDEL has removed. */
 static void note_removal(struct stream *stream, uint32_t count, struct stream_id deleted) {
@@ -27,6 +27,7 @@ struct trimming {
     bool is_approximate; /* ~, with which Redis may keep more entries; Gramme always trims exactly */
     bool has_limit;
     int64_t limit; /* 0: none */
+    enum deletion_policy policy;
     bool makes_no_stream;
 };
 
@@ -68,6 +69,17 @@ static size_t read_option(struct type_call *call, size_t place, bool is_adding, 
         trimming->makes_no_stream = true;
         return 1;
     }
+    if (call->arguments[place].size == 1) { /* the usual id of XADD, a star */
+        return 0;
+    }
+    if (trimming->policy == POLICY_NONE && policy_at(call, place) != POLICY_NONE) {
+        trimming->policy = policy_at(call, place);
+        return 1;
+    }
+    if (is_adding && (type_is(call, place, VIEW("idmp")) || type_is(call, place, VIEW("idmpauto")))) {
+        type_error(call, VIEW("ERR IDMP and IDMPAUTO are not supported: streams do not remember their producers; to "
+                              "make a retry safe, add the entry with an explicit ID"));
+    }
     return 0;
 }
 
@@ -93,8 +105,8 @@ static bool check_options(struct type_call *call, bool is_adding, const struct t
     return !call->has_failed;
 }
 
-/* Counts the oldest entries that trimming removes. `added` is the id that XADD is about to append, or NULL. That entry
- * counts too, so the result can be one more than the number of stored entries. */
+/* Counts the oldest entries that are beyond the threshold. `added` is the id that XADD is about to append, or NULL.
+ * That entry counts too, so the result can be one more than the number of stored entries. */
 static uint32_t count_excess(const struct stream *stream, const struct trimming *trimming,
                              const struct stream_id *added) {
     int64_t count = (int64_t)span_count(stream->entries) + (added != NULL ? 1 : 0);
@@ -105,12 +117,35 @@ static uint32_t count_excess(const struct stream *stream, const struct trimming 
         bool removes_added = added != NULL && stream_id_compare(*added, trimming->min_id) < 0;
         excess = removes_added ? count : stream_rank(stream, trimming->min_id, false) - stream->entries.from;
     }
-    return (uint32_t)(trimming->limit > 0 && excess > trimming->limit ? trimming->limit : excess);
+    return (uint32_t)excess;
 }
 
-static void remove_oldest(struct stream *stream, uint32_t count) {
-    struct span span = span_start(stream->entries, count);
-    collection_remove_spans(stream->elements, &span, 1);
+struct trimmed {
+    uint32_t count;
+    bool includes_added;
+};
+
+/* This must be the command's first change. `added` is as for count_excess(). */
+static struct trimmed trim(struct type_call *call, const struct stream *stream, const struct trimming *trimming,
+                           const struct stream_id *added) {
+    /* Every XADD passes the same pending entries again, so its limit is lower. */
+    enum { XADD_SKIPPED_MAX = 1000, XTRIM_SKIPPED_MAX = 50000 };
+    const uint32_t excess = count_excess(stream, trimming, added);
+    if (excess == 0) {
+        return (struct trimmed){0};
+    }
+    /* With MAXLEN, a newer entry can go in place of one that the policy keeps. */
+    const bool is_by_length = trimming->kind == TRIM_TO_LENGTH;
+    const bool may_remove_added = added != NULL && (is_by_length || excess > span_count(stream->entries));
+    const struct trim_request request = {
+        .candidates = is_by_length ? stream->entries : span_start(stream->entries, excess),
+        .wanted = trimming->limit > 0 && trimming->limit < excess ? (uint32_t)trimming->limit : excess,
+        .skipped_max = added != NULL ? XADD_SKIPPED_MAX : XTRIM_SKIPPED_MAX,
+    };
+    const struct policy_groups groups = policy_load_groups(stream, trimming->policy);
+    const uint32_t count = policy_trim(call, &groups, request);
+    const bool includes_added = may_remove_added && count < request.wanted && !policy_keeps(&groups, *added);
+    return (struct trimmed){count + (includes_added ? 1 : 0), includes_added};
 }
 
 static void type_xtrim(struct type_call *call) {
@@ -125,11 +160,10 @@ static void type_xtrim(struct type_call *call) {
         return;
     }
     if (check_options(call, false, &trimming) && stream_open(call, &stream)) {
-        uint32_t excess = count_excess(&stream, &trimming, NULL);
-        remove_oldest(&stream, excess);
-        note_removal(&stream, excess, STREAM_ID_MIN);
-        type_notify_if(call, excess > 0, KEY_EVENT_XTRIM);
-        resp_write_integer(call->reply, excess);
+        const uint32_t removed = trim(call, &stream, &trimming, NULL).count;
+        note_removal(&stream, removed, STREAM_ID_MIN);
+        type_notify_if(call, removed > 0, KEY_EVENT_XTRIM);
+        resp_write_integer(call->reply, removed);
     }
 }
 
@@ -214,16 +248,15 @@ static void type_xadd(struct type_call *call) {
         return;
     }
     if (choose_id(call, &stream, kind, &id)) {
-        uint32_t excess = count_excess(&stream, &trimming, &id);
-        remove_oldest(&stream, excess);
-        if (excess <= span_count(stream.entries)) {
+        const struct trimmed trimmed = trim(call, &stream, &trimming, &id);
+        if (!trimmed.includes_added) {
             struct view entry = stream_entry_encode(call->arguments + place + 1, call->count - place - 1, call->arena);
             (void)collection_set(stream.elements, stream_id_name(id, call->arena), entry);
         }
         stream.last = id;
-        note_removal(&stream, excess, STREAM_ID_MIN);
+        note_removal(&stream, trimmed.count, STREAM_ID_MIN);
         type_notify(call, KEY_EVENT_XADD);
-        type_notify_if(call, excess > 0, KEY_EVENT_XTRIM);
+        type_notify_if(call, trimmed.count > 0, KEY_EVENT_XTRIM);
         stream_write_id(call, id);
     }
 }
@@ -269,8 +302,6 @@ static void type_xdel(struct type_call *call) {
 
 /* ---- XDELEX and XACKDEL ---- */
 
-enum deletion_policy { POLICY_NONE, POLICY_KEEPREF, POLICY_DELREF, POLICY_ACKED };
-
 /* The values are the replies. */
 enum deletion_result { DELETION_NOT_FOUND = -1, DELETION_DONE = 1, DELETION_STILL_NEEDED = 2 };
 
@@ -283,18 +314,9 @@ struct deletion {
     size_t first_id; /* its argument */
     size_t id_count;
     struct stream_id *ids;
-    uint32_t group_count; /* 0 unless the policy concerns all groups */
-    struct stream_group *groups;
-    struct stream_cursor *cursors; /* of those groups, with POLICY_ACKED */
+    struct policy_groups groups;
     struct deleted_entries deleted;
 };
-
-static enum deletion_policy policy_at(const struct type_call *call, size_t place) {
-    return type_is(call, place, VIEW("keepref"))  ? POLICY_KEEPREF
-           : type_is(call, place, VIEW("delref")) ? POLICY_DELREF
-           : type_is(call, place, VIEW("acked"))  ? POLICY_ACKED
-                                                  : POLICY_NONE;
-}
 
 static void read_id_count(struct type_call *call, size_t place, struct deletion *deletion) {
     int64_t count;
@@ -334,38 +356,13 @@ static bool read_deletion_ids(struct type_call *call, struct deletion *deletion)
     return true;
 }
 
-/* Groups are found by rank, so this must come before the first change. */
 static bool load_groups(struct type_call *call, struct deletion *deletion) {
-    if (deletion->policy != POLICY_DELREF && deletion->policy != POLICY_ACKED) {
-        return true;
-    }
-    const struct span ranks = stream_groups(&deletion->stream);
-    deletion->group_count = span_count(ranks);
-    if ((uint64_t)deletion->group_count * deletion->id_count > GROUP_LOOKUPS_MAX) {
+    deletion->groups = policy_load_groups(&deletion->stream, deletion->policy);
+    if ((uint64_t)deletion->groups.count * deletion->id_count > GROUP_LOOKUPS_MAX) {
         type_error(call, VIEW("ERR with DELREF or ACKED, the number of IDs times the number of consumer groups cannot "
                               "exceed 250000; send fewer IDs at a time"));
-        return false;
     }
-    deletion->groups = ARENA_ARRAY(call->arena, struct stream_group, deletion->group_count);
-    deletion->cursors = ARENA_ARRAY(call->arena, struct stream_cursor, deletion->group_count);
-    for (uint32_t i = 0; i < deletion->group_count; i++) {
-        deletion->groups[i] = group_at(&deletion->stream, ranks.from + i);
-        if (deletion->policy == POLICY_ACKED) {
-            deletion->cursors[i] = group_cursor(&deletion->groups[i]);
-        }
-    }
-    return true;
-}
-
-static bool is_needed_by_a_group(const struct deletion *deletion, struct stream_id id) {
-    struct pending_entry pending;
-    for (uint32_t i = 0; i < deletion->group_count; i++) {
-        if (!stream_cursor_has_passed(&deletion->cursors[i], &deletion->stream, id) ||
-            group_find_pending(&deletion->groups[i], id, &pending)) {
-            return true;
-        }
-    }
-    return stream_may_lack_groups(&deletion->stream);
+    return !call->has_failed;
 }
 
 static enum deletion_result delete_by_policy(struct deletion *deletion, const struct stream_group *acknowledging,
@@ -373,12 +370,10 @@ static enum deletion_result delete_by_policy(struct deletion *deletion, const st
     if (acknowledging != NULL && !group_remove_pending(acknowledging, id)) {
         return DELETION_NOT_FOUND;
     }
-    if (deletion->policy == POLICY_ACKED && is_needed_by_a_group(deletion, id)) {
+    if (policy_keeps(&deletion->groups, id)) {
         return DELETION_STILL_NEEDED;
     }
-    for (uint32_t i = 0; deletion->policy == POLICY_DELREF && i < deletion->group_count; i++) {
-        (void)group_remove_pending(&deletion->groups[i], id);
-    }
+    policy_forget(&deletion->groups, id);
     const bool existed = delete_entry(&deletion->stream, id, &deletion->deleted);
     return existed || acknowledging != NULL ? DELETION_DONE : DELETION_NOT_FOUND;
 }
@@ -516,14 +511,16 @@ static void type_xsetid(struct type_call *call) {
 #define POLICIES                                                                                                       \
     "`DELREF` and `ACKED` look up each ID in every consumer group, up to 250,000 lookups in one call. `ACKED` cannot " \
     "protect a group that only the other side of a network partition knows."
-#define TRIMS " `~` trims exactly, as `=` does, and `LIMIT` caps the number of entries removed."
+#define TRIMS                                                                                                          \
+    " `~` trims exactly, as `=` does, and `LIMIT` caps the number of entries removed. `ACKED` can "                    \
+    "[remove fewer](../guide/consumer-groups.md#deleting-finished-entries) than in Redis."
 
 static const struct type_command rows[] = {
     ON_KEY("xadd", type_xadd, TYPE_ADDS, -5, ADD_FLAGS, GROUP_STREAM, ONE_KEY(KEY_RW | KEY_UPDATE), TIP_RANDOM_OUTPUT,
            "5.0.0", "Appends an entry and returns its ID", "O(log N), plus trimming",
            "Entries added on both sides of a network partition are all kept, in order of ID. To make collisions "
            "unlikely, the sequence part of an ID generated by `*` is random. If two entries do get the same ID, the "
-           "later one wins." TRIMS),
+           "later one wins. `IDMP` and `IDMPAUTO` are refused." TRIMS),
     ON_KEY("xlen", type_xlen, TYPE_READS, 2, READ_FLAGS, GROUP_STREAM, ONE_KEY(KEY_RO), NULL, "5.0.0",
            "Counts the entries", "O(log N)", NOTE_NONE),
     ON_KEY("xrange", type_xrange, TYPE_READS, -4, COMMAND_READONLY, GROUP_STREAM, ONE_KEY(KEY_RO | KEY_ACCESS), NULL,

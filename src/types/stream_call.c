@@ -104,11 +104,15 @@ void stream_write_id(struct type_call *call, struct stream_id id) {
 }
 
 void stream_write_entry(struct type_call *call, const struct item *entry) {
+    resp_write_array(call->reply, 2);
+    stream_write_id_and_fields(call, entry);
+}
+
+void stream_write_id_and_fields(struct type_call *call, const struct item *entry) {
     size_t count = 0;
     for (struct reader reader = reader_of(entry->bytes); reader_left(&reader) > 0; count++) {
         (void)read_sized(&reader);
     }
-    resp_write_array(call->reply, 2);
     stream_write_id(call, stream_id_of_name(entry->name));
     if (entry->bytes.data == NULL) {
         resp_write_null_array(call->reply, call->protocol);

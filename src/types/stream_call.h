@@ -30,6 +30,8 @@ void stream_subcommand_error(struct type_call *call, struct view command);
 void stream_write_id(struct type_call *call, struct stream_id id);
 /* An item without bytes stands for an entry that was deleted. */
 void stream_write_entry(struct type_call *call, const struct item *entry);
+/* Writes the two members of an entry's array, without its header. */
+void stream_write_id_and_fields(struct type_call *call, const struct item *entry);
 /* Writes up to `limit` entries of the span. Going backwards, those are its newest entries. */
 void stream_write_entries(struct type_call *call, const struct stream *stream, struct span span, int64_t limit,
                           enum direction direction);

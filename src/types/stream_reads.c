@@ -1,6 +1,8 @@
 #include "types/stream_reads.h"
 
 #include "base/mutant.h"
+#include "base/numbers.h"
+#include "base/sort.h"
 #include "ring/database.h"
 #include "types/commands.h"
 #include "types/stream_call.h"
@@ -23,6 +25,16 @@ static void require_xreadgroup(struct type_call *call, struct view option) {
     }
 }
 
+static void read_claim(struct type_call *call, size_t argument, struct stream_read *read) {
+    read->claims = true;
+    require_xreadgroup(call, VIEW("CLAIM"));
+    if (!view_to_int64(call->arguments[argument], &read->idle_min_ms)) {
+        type_error(call, VIEW("ERR min-idle-time is not an integer or out of range"));
+    } else if (read->idle_min_ms < 0) {
+        type_error(call, VIEW("ERR min-idle-time must be a positive integer"));
+    }
+}
+
 /* Returns how many arguments the option at `place` takes, or 0 if there is no option. */
 static size_t read_option(struct type_call *call, size_t place, struct stream_read *read) {
     bool has_value = place + 1 < call->count;
@@ -32,6 +44,10 @@ static size_t read_option(struct type_call *call, size_t place, struct stream_re
     }
     if (has_value && type_is(call, place, VIEW("block"))) {
         read_timeout(call, place + 1, read);
+        return 2;
+    }
+    if (has_value && type_is(call, place, VIEW("claim"))) {
+        read_claim(call, place + 1, read);
         return 2;
     }
     if (place + 2 < call->count && type_is(call, place, VIEW("group"))) {
@@ -108,7 +124,8 @@ static void type_news(struct type_call *call) {
 
 /* ---- XREADGROUP ---- */
 
-enum { READ_AFTER = 3, READ_WAS_BLOCKED = 4, READ_CONSUMER = 5, READ_COUNT = 6, READ_NOACK = 7 /* arguments */ };
+/* The places of the arguments. */
+enum { READ_AFTER = 3, READ_WAS_BLOCKED, READ_CONSUMER, READ_COUNT, READ_NOACK, READ_IDLE_MIN };
 
 struct group_read {
     struct stream stream;
@@ -169,11 +186,109 @@ static void begin_delivery(struct type_call *call, uint32_t count) {
     resp_write_array(call->reply, count);
 }
 
-/* An outdated cursor is stored even if there is nothing to deliver, so that its search is not repeated. */
-static void deliver_new(struct type_call *call, const struct group_read *read, int64_t limit) {
+/* What CLAIM has found: idle pending entries, the longest idle first, and their entries. */
+struct claims {
+    struct pending_entry *pending;
+    struct item *entries;
+    uint32_t count;
+    size_t bytes;
+    int64_t next_due_ms; /* how soon another entry may be idle enough; 0: none is known */
+};
+
+static int compare_delivery_times(const void *a, const void *b) {
+    return compare_u64(((const struct pending_entry *)a)->delivered_ms,
+                       ((const struct pending_entry *)b)->delivered_ms);
+}
+
+static void note_due(struct claims *claims, int64_t in_ms) {
+    claims->next_due_ms = claims->next_due_ms == 0 || in_ms < claims->next_due_ms ? in_ms : claims->next_due_ms;
+}
+
+static void list_idle(struct type_call *call, const struct stream_group *group, struct span span, int64_t idle_min_ms,
+                      struct claims *idle) {
+    struct collection_cursor walk = collection_cursor(group->elements, ORDER_BY_NAME, span, FORWARDS);
+    for (const struct item *record; (record = collection_next(&walk)) != NULL;) {
+        struct pending_entry pending = {0};
+        (void)group_read_pending(group, record, &pending);
+        const int64_t idle_ms = idle_since(pending.delivered_ms, call->now);
+        if (idle_ms < idle_min_ms) {
+            note_due(idle, idle_min_ms - idle_ms);
+        } else {
+            idle->pending = arena_grow(call->arena, idle->pending, idle->count, sizeof(pending));
+            idle->pending[idle->count++] = pending;
+        }
+    }
+}
+
+/* Pending entries are ordered only by id, so a search reads them all. Of a long list it reads the first block, and one
+ * other block at random, so that repeated reads find every idle entry. Trimmed entries cannot be claimed. */
+static struct claims find_idle(struct type_call *call, const struct group_read *read, int64_t idle_min_ms) {
+    enum { BLOCK_ENTRIES = 5000, NEXT_BLOCK_MS = 500 };
+    const struct stream_range stored = {stream_first_id(&read->stream), STREAM_ID_MAX};
+    struct span rest = group_pending(&read->group, NULL, stored);
+    const struct span first = span_start(rest, BLOCK_ENTRIES);
+    struct claims idle = {0};
+    list_idle(call, &read->group, first, idle_min_ms, &idle);
+    rest.from = first.to;
+    if (span_count(rest) > BLOCK_ENTRIES) {
+        const uint32_t block_count = (span_count(rest) - 1) / BLOCK_ENTRIES + 1;
+        rest.from += (uint32_t)(rng_next(call->rng) % block_count) * BLOCK_ENTRIES;
+        note_due(&idle, NEXT_BLOCK_MS);
+    }
+    list_idle(call, &read->group, span_start(rest, BLOCK_ENTRIES), idle_min_ms, &idle);
+    return idle;
+}
+
+static struct claims find_claims(struct type_call *call, const struct group_read *read, int64_t limit) {
+    int64_t idle_min_ms;
+    if (call->count <= READ_IDLE_MIN || !view_to_int64(call->arguments[READ_IDLE_MIN], &idle_min_ms) ||
+        span_count(read->stream.entries) == 0) {
+        return (struct claims){0};
+    }
+    struct claims claims = find_idle(call, read, idle_min_ms);
+    const uint32_t idle_count = claims.count;
+    if (idle_count > 1) {
+        claims.pending =
+            sort_stable(claims.pending, idle_count, sizeof(*claims.pending), compare_delivery_times, call->arena);
+    }
+    claims.count = 0;
+    for (uint32_t i = 0; i < idle_count && claims.count < limit && claims.bytes < DELIVERY_BYTES_MAX; i++) {
+        const struct item *entry = stream_find(&read->stream, claims.pending[i].id);
+        if (entry != NULL) {
+            claims.entries = arena_grow(call->arena, claims.entries, claims.count, sizeof(*entry));
+            claims.entries[claims.count] = *entry;
+            claims.pending[claims.count++] = claims.pending[i];
+            claims.bytes += entry->bytes.size;
+        }
+    }
+    return claims;
+}
+
+/* With CLAIM, each entry also has its idle time and the number of its earlier deliveries. */
+static void write_delivered(struct type_call *call, const struct item *entry, int64_t idle_ms, uint64_t deliveries) {
+    if (call->count <= READ_IDLE_MIN) {
+        stream_write_entry(call, entry);
+        return;
+    }
+    resp_write_array(call->reply, 4);
+    stream_write_id_and_fields(call, entry);
+    resp_write_integer(call->reply, idle_ms);
+    resp_write_integer(call->reply, (int64_t)deliveries);
+}
+
+static void make_pending(struct type_call *call, const struct group_read *read, const struct item *entry,
+                         uint64_t deliveries) {
+    group_set_pending(&read->group,
+                      &(struct pending_entry){stream_id_of_name(entry->name), call->arguments[READ_CONSUMER],
+                                              call->now.ms, deliveries, entry->dot});
+}
+
+/* Moves the cursor past the entries that it returns. An outdated cursor is stored even if there is nothing to deliver,
+ * so that its search is not repeated. */
+static struct undelivered take_new(struct type_call *call, const struct group_read *read, int64_t limit,
+                                   bool is_pending) {
     struct stream_cursor cursor = group_cursor(&read->group);
     const struct undelivered next = stream_cursor_next(&cursor, &read->stream, limit);
-    const bool is_pending = !type_is(call, READ_NOACK, VIEW("1"));
     if (next.count > 0 || next.is_paused || cursor.is_outdated) {
         struct cursor_move move = group_move_to(&read->group, next.reached, call->now);
         if (next.count > 0 && is_pending) {
@@ -184,18 +299,31 @@ static void deliver_new(struct type_call *call, const struct group_read *read, i
         stream_cursor_cover(&cursor, read->group.elements, &next);
         group_set_cursor(&read->group, &cursor, &move);
     }
-    see_consumer(call, &read->group, next.count > 0 && is_pending);
-    if (next.count == 0) {
-        resp_write_integer(call->reply, next.is_paused ? 1 : 0);
+    return next;
+}
+
+/* Claimed entries come first, and stay pending even with NOACK. */
+static void deliver_new(struct type_call *call, const struct group_read *read, int64_t limit) {
+    const bool is_pending = !type_is(call, READ_NOACK, VIEW("1"));
+    const struct claims claims = find_claims(call, read, limit);
+    const bool has_room = claims.count < limit && claims.bytes < DELIVERY_BYTES_MAX;
+    const struct undelivered next =
+        has_room ? take_new(call, read, limit - claims.count, is_pending) : (struct undelivered){0};
+    see_consumer(call, &read->group, claims.count > 0 || (next.count > 0 && is_pending));
+    if (claims.count + next.count == 0) {
+        resp_write_integer(call->reply, next.is_paused ? 1 : -claims.next_due_ms);
         return;
     }
-    begin_delivery(call, next.count);
+    begin_delivery(call, claims.count + next.count);
+    for (uint32_t i = 0; i < claims.count; i++) {
+        const struct pending_entry *before = &claims.pending[i];
+        write_delivered(call, &claims.entries[i], idle_since(before->delivered_ms, call->now), before->deliveries);
+        make_pending(call, read, &claims.entries[i], before->deliveries + 1);
+    }
     for (uint32_t i = 0; i < next.count; i++) {
-        stream_write_entry(call, &next.entries[i]);
+        write_delivered(call, &next.entries[i], 0, 0);
         if (is_pending && !MUTANT(GROUP_FORGETS_PENDING)) {
-            group_set_pending(&read->group, &(struct pending_entry){stream_id_of_name(next.entries[i].name),
-                                                                    call->arguments[READ_CONSUMER], call->now.ms, 1,
-                                                                    next.entries[i].dot});
+            make_pending(call, read, &next.entries[i], 1);
         }
     }
 }

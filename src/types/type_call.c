@@ -315,13 +315,21 @@ static bool has_member_condition(const struct type_call *call) {
                                    type_is(call, place, VIEW("gt")) || type_is(call, place, VIEW("lt")));
 }
 
+/* The policies ACKED and DELREF depend on the stream's consumer groups. */
 static bool has_stream_condition(const struct type_call *call) {
     size_t place = 2;
-    while (place + 1 < call->count && (type_is(call, place, VIEW("maxlen")) || type_is(call, place, VIEW("minid")) ||
-                                       type_is(call, place, VIEW("limit")))) {
-        place += type_is(call, place + 1, VIEW("~")) || type_is(call, place + 1, VIEW("=")) ? 3 : 2;
+    while (place + 1 < call->count) {
+        if (type_is(call, place, VIEW("maxlen")) || type_is(call, place, VIEW("minid")) ||
+            type_is(call, place, VIEW("limit"))) {
+            place += type_is(call, place + 1, VIEW("~")) || type_is(call, place + 1, VIEW("=")) ? 3 : 2;
+        } else if (type_is(call, place, VIEW("keepref"))) {
+            place++;
+        } else {
+            break;
+        }
     }
-    return place < call->count && type_is(call, place, VIEW("nomkstream"));
+    return place < call->count && (type_is(call, place, VIEW("nomkstream")) || type_is(call, place, VIEW("acked")) ||
+                                   type_is(call, place, VIEW("delref")));
 }
 
 bool type_may_skip_read(const struct type_command *command, const struct view *arguments, size_t count) {

@@ -14,6 +14,7 @@ enum { ENTRIES = 6, RECORDS_MAX = 8, WORDS_MAX = 9 };
 static const char *const commands[][WORDS_MAX] = {
     {"gramme.deliver", "k", "g", ">", "0", "c", "3", "0"},
     {"gramme.deliver", "k", "g", "0", "0", "c", "3", "0"},
+    {"gramme.deliver", "k", "g", ">", "0", "d", "3", "0", "0"},
     {"xinfo|stream", "k", "stream", "full"},
     {"xinfo|consumers", "k", "consumers", "g"},
     {"xpending", "k", "g"},
@@ -24,6 +25,8 @@ static const char *const commands[][WORDS_MAX] = {
     {"xgroup|delconsumer", "k", "delconsumer", "g", "c"},
     {"xgroup|destroy", "k", "destroy", "g"},
     {"xtrim", "k", "maxlen", "2"},
+    {"xtrim", "k", "maxlen", "2", "acked"},
+    {"xtrim", "k", "maxlen", "2", "delref"},
     {"gramme.dump", "k"},
 };
 

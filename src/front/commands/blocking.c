@@ -245,6 +245,7 @@ static const struct pending_kind told_kind = {
 static uint32_t turn_ms(const struct front *front, const struct blocking *blocking) {
     uint64_t most_ms = front->options.deadline_ms / 2;
     most_ms = most_ms < BLOCKING_TURN_MS ? most_ms : BLOCKING_TURN_MS;
+    most_ms = blocking->sleep_ms_max != 0 && blocking->sleep_ms_max < most_ms ? blocking->sleep_ms_max : most_ms;
     if (blocking->until.ns != 0) {
         uint64_t left_ms = (blocking->until.ns - front->now.ns + NS_PER_MS - 1) / NS_PER_MS;
         most_ms = left_ms < most_ms ? left_ms : most_ms;

@@ -39,6 +39,7 @@ struct blocking {
     uint32_t turn;          /* answers of earlier ones count no more */
     uint32_t left;          /* answers of this turn to come */
     uint32_t vain_turns;    /* in a row, that failed while no time passed */
+    uint32_t sleep_ms_max;  /* it tries the keys again after this time, even without news; 0: the usual turn */
     enum value_type kind;
     uint64_t own_keys;    /* the session's `filled_keys` when it began */
     uint64_t woken_by;    /* the key_bit() of each key whose other writes wait until this command is done */

@@ -5,10 +5,14 @@
  *
  * Only XREADGROUP on several keys checks first. An error at one key must not leave entries of another pending.
  *
+ * No write announces that a pending entry has become idle. With CLAIM, the command therefore also asks again when the
+ * next pending entry is due.
+ *
  * Several linearizable keys are read in one transaction. Before the command blocks, it resolves ids such as `$`:
  *
  *      JOINT --nothing new--> RESOLVING --> blocked --> JOINT ... */
 #include "types/stream_reads.h"
+#include "base/numbers.h"
 #include "front/commands/blocking.h"
 #include "front/commands/commands.h"
 #include "front/key_consistency.h"
@@ -34,6 +38,7 @@ struct reads {
     enum read_phase phase;
     uint32_t next; /* key to ask */
     uint32_t found;
+    uint64_t next_due_ms; /* the least that a key has reported in this round, or 0 */
     struct read_key keys[];
 };
 
@@ -74,6 +79,12 @@ static struct view flag(bool is_set) {
     return is_set ? VIEW("1") : VIEW("0");
 }
 
+/* A negative number becomes 0. */
+static struct view number_text(struct answer *answer, int64_t number) {
+    uint8_t *digits = arena_take(answer->arena, DECIMAL_BYTES_MOST);
+    return view_of(digits, (size_t)(decimal_store(digits, number > 0 ? (uint64_t)number : 0) - digits));
+}
+
 /* All blocked consumers of a group send the same bytes, so the coordinator wakes them in turn (queues/waits.h). */
 static struct view check_command(struct answer *answer, const struct read_key *key, bool was_blocked) {
     const struct view arguments[] = {VIEW("gramme.undelivered"), key->key, reads_of(answer->pending)->group,
@@ -84,24 +95,27 @@ static struct view check_command(struct answer *answer, const struct read_key *k
 static struct view read_command(struct answer *answer, const struct read_key *key, int64_t limit) {
     const struct reads *reads = reads_of(answer->pending);
     const struct view after = view_of(key->after, key->after_size);
-    uint8_t digits[DECIMAL_BYTES_MOST];
-    const struct view count =
-        view_of(digits, (size_t)(decimal_store(digits, limit > 0 ? (uint64_t)limit : 0) - digits));
+    const struct view count = number_text(answer, limit);
     if (!has_group(reads)) {
         const struct view news[] = {VIEW("gramme.news"), key->key, database_strip(key->key), after, count};
         return encode(answer, news, 5, answer->pending->protocol);
     }
-    const struct view deliver[] = {
-        VIEW("gramme.deliver"),         key->key,        reads->group, after,
-        flag(reads->blocking.turn > 0), reads->consumer, count,        flag(reads->options.skips_pending)};
-    return encode(answer, deliver, 8, answer->pending->protocol);
+    const struct view deliver[] = {VIEW("gramme.deliver"),
+                                   key->key,
+                                   reads->group,
+                                   after,
+                                   flag(reads->blocking.turn > 0),
+                                   reads->consumer,
+                                   count,
+                                   flag(reads->options.skips_pending),
+                                   number_text(answer, reads->options.idle_min_ms)};
+    return encode(answer, deliver, reads->options.claims ? 9 : 8, answer->pending->protocol);
 }
 
 static struct operation joint_attempt(struct answer *answer, const struct reads *reads) {
-    enum { OPTION_WORDS_MAX = 8 };
+    enum { OPTION_WORDS_MAX = 10 };
     const size_t key_count = reads->options.key_count;
     struct view *words = ARENA_ARRAY(answer->arena, struct view, OPTION_WORDS_MAX + 2 * key_count);
-    uint8_t digits[DECIMAL_BYTES_MOST];
     size_t count = 0;
     words[count++] = view_of_string(answer->pending->command->name);
     if (has_group(reads)) {
@@ -112,9 +126,12 @@ static struct operation joint_attempt(struct answer *answer, const struct reads 
     if (reads->options.skips_pending) {
         words[count++] = VIEW("noack");
     }
-    const uint64_t limit = reads->options.limit > 0 ? (uint64_t)reads->options.limit : 0;
+    if (reads->options.claims) {
+        words[count++] = VIEW("claim");
+        words[count++] = number_text(answer, reads->options.idle_min_ms);
+    }
     words[count++] = VIEW("count");
-    words[count++] = view_of(digits, (size_t)(decimal_store(digits, limit) - digits));
+    words[count++] = number_text(answer, reads->options.limit);
     words[count++] = VIEW("streams");
     for (size_t i = 0; i < key_count; i++) {
         words[count + i] = reads->keys[i].key;
@@ -159,6 +176,15 @@ static void keep_entries(struct answer *answer, struct reads *reads, struct view
     pending_add_piece(answer->front, answer->pending, entries);
 }
 
+/* `reply` is a negative integer. */
+static void note_next_due(struct reads *reads, struct view reply) {
+    uint64_t due_ms;
+    if (view_to_uint64(view_slice(reply, 2, reply.size - 4), &due_ms) &&
+        (reads->next_due_ms == 0 || due_ms < reads->next_due_ms)) {
+        reads->next_due_ms = due_ms;
+    }
+}
+
 static void gather_read(struct answer *answer) {
     struct reads *reads = reads_of(answer->pending);
     if (reads->phase == READS_JOINT) {
@@ -181,10 +207,12 @@ static void gather_read(struct answer *answer) {
         answer->pending->pieces_bytes = 0;
         pending_add_piece(answer->front, answer->pending, reply);
     } else if (reads->phase == READS_CHECKING) {
-        key->has_nothing = view_equal(reply, VIEW(":0\r\n"));
+        key->has_nothing = !reads->options.claims && view_equal(reply, VIEW(":0\r\n"));
     } else if (view_equal(reply, VIEW(":1\r\n"))) {
         (void)blocking_note_new_items(answer);
         reads->next--;
+    } else if (reply.size > 4 && view_starts_with(reply, VIEW(":-"))) {
+        note_next_due(reads, reply);
     } else if (reply.size > 3 && reply.data[0] == '+') {
         set_after(key, view_slice(reply, 1, reply.size - 3));
     } else if (reads->phase == READS_READING && !view_equal(reply, VIEW(":0\r\n"))) {
@@ -230,8 +258,20 @@ static bool ask_next_key(struct answer *answer, struct reads *reads, struct oper
     return true;
 }
 
+/* An entry that is delivered during the sleep is due after the minimum idle time. A joint attempt does not report when
+ * the next entry is due, so it asks more often. */
+static uint32_t claim_sleep_ms(const struct reads *reads) {
+    enum { POLL_MS_MIN = 100, JOINT_POLLS = 4 };
+    const uint64_t idle_min_ms = (uint64_t)reads->options.idle_min_ms;
+    const uint64_t poll_ms = max_u64(reads->blocking.is_joint ? idle_min_ms / JOINT_POLLS : idle_min_ms, POLL_MS_MIN);
+    return (uint32_t)min_u64(reads->next_due_ms != 0 ? min_u64(reads->next_due_ms, poll_ms) : poll_ms,
+                             BLOCKING_TURN_MS);
+}
+
 /* Returns true if the command now sleeps. */
-static bool wait_for_entries(struct answer *answer, const struct reads *reads) {
+static bool wait_for_entries(struct answer *answer, struct reads *reads) {
+    reads->blocking.sleep_ms_max = reads->options.claims ? claim_sleep_ms(reads) : 0;
+    reads->next_due_ms = 0;
     const uint32_t count = (uint32_t)reads->options.key_count;
     struct view *names = ARENA_ARRAY(answer->arena, struct view, count);
     struct view *questions = ARENA_ARRAY(answer->arena, struct view, count);

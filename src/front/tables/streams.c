@@ -53,7 +53,8 @@ static const struct command rows[] = {
     {"xreadgroup", run_xread, -7, COMMAND_WRITE | READS_MANY, GROUP_STREAM, STREAM_KEYS(4, KEY_RO | KEY_ACCESS), NULL,
      "5.0.0", "Delivers new entries to a consumer of a group, or repeats its pending entries", "O(M log N)",
      "A group also delivers entries that arrive late, with a smaller ID. After a failure, an entry can be delivered "
-     "twice. One call stops after 10,000 entries or 4 MiB from each stream.",
+     "twice. One call stops after 10,000 entries or 4 MiB from each stream. `CLAIM` examines up to 10,000 "
+     "pending entries.",
      LEAF},
     {"xgroup", NULL, -2, 0, GROUP_STREAM, NO_KEYS, NULL, "5.0.0", "Manages consumer groups", UNDOCUMENTED,
      PARENT_OF(xgroup_rows)},

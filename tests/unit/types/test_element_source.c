@@ -313,6 +313,7 @@ static const struct example examples[] = {
     {STREAM, 8, "xtrim k maxlen 0"},
     {STREAM, 8, "xtrim k minid 900000000"},
     {STREAM, 8, "xtrim k minid ~ 30 limit 5"},
+    {STREAM, 14, "xtrim k maxlen 5 acked"},
     {STREAM, 6, "xrange k (7 + count 5"},
     {STREAM, 6, "xrevrange k + 7 count 5"},
     {STREAM, 4, "xrange k 9 7"},

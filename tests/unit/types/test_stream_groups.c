@@ -290,6 +290,68 @@ static void acked_keeps_entries_while_a_group_may_be_missing(void **state) {
     assert_string_equal(run(b, "xackdel k h acked ids 1 1"), "1");
 }
 
+static void trimming_with_acked_keeps_late_entries(void **state) {
+    (void)state;
+    struct replica *a = with_group();
+    struct replica *b = replica_copy(a, 2);
+    add(a, 1, 5, 2);
+    add(b, 4, 4, 1);
+    assert_string_equal(read_new(a, 9), "1-0 3-0 5-0");
+    assert_string_equal(run(a, "xack k g 3 5"), "2");
+    heal(a, b);
+    assert_string_equal(run(a, "xtrim k maxlen 0 acked"), "1");
+    assert_string_equal(read_new(a, 9), "4-0");
+    assert_string_equal(run(a, "xtrim k maxlen 0 acked"), "1");
+    assert_string_equal(run(a, "xrange k - +"), "1-0 4-0");
+}
+
+static void trimming_with_acked_waits_while_a_group_may_be_missing(void **state) {
+    (void)state;
+    struct replica *a = with_group();
+    struct replica *b = replica_copy(a, 2);
+    (void)run(a, "xgroup|create k create h 0");
+    add(a, 1, 1, 1);
+    replica_receive(b, a);
+    assert_string_equal(read_new(b, 9), "1-0");
+    assert_string_equal(run(b, "xack k g 1"), "1");
+    assert_string_equal(run(b, "xtrim k maxlen 0 acked"), "0");
+}
+
+static bool may_skip_read(const char *line) {
+    struct view words[WORDS_MAX];
+    size_t count = 0;
+    for (struct view rest = view_of_string(line); rest.size > 0;) {
+        words[count++] = view_take_until(&rest, ' ');
+    }
+    return type_may_skip_read(type_command_find(words[0]), words, count);
+}
+
+static void adding_with_a_policy_for_groups_needs_a_read(void **state) {
+    (void)state;
+    assert_true(may_skip_read("xadd k keepref maxlen 5 * acked v"));
+    assert_false(may_skip_read("xadd k maxlen ~ 5 acked * f v"));
+    assert_false(may_skip_read("xadd k delref maxlen 5 * f v"));
+    assert_false(may_skip_read("xadd k keepref nomkstream * f v"));
+}
+
+/* Each entry of the reply is its id, its idle time and its earlier deliveries. */
+static void a_read_claims_the_longest_idle_entries_first(void **state) {
+    (void)state;
+    struct replica *a = with_group();
+    add(a, 1, 5, 1);
+    (void)read_new(a, 3);
+    a->now.ms += 30;
+    (void)run(a, "xclaim k g c 0 1");
+    (void)run(a, "xdel k 3");
+    a->now.ms += 50;
+    assert_string_equal(run(a, "gramme.deliver k g > 0 d 1 0 50"), "2-0 80 1");
+    assert_string_equal(run(a, "gramme.deliver k g > 0 d 2 1 50"), "1-0 50 2 4-0 0 0");
+    a->now.ms += 20;
+    assert_string_equal(run(a, "gramme.deliver k g > 0 d 9 0 50"), "5-0 0 0");
+    assert_string_equal(run(a, "gramme.deliver k g > 0 d 9 0 50"), "-30");
+    assert_string_equal(run(a, "xpending k g - + 9 d"), "1-0 d 20 3 2-0 d 20 2 5-0 d 0 1");
+}
+
 static void a_copy_keeps_late_entries_undelivered(void **state) {
     (void)state;
     struct replica *a = with_group();
@@ -341,6 +403,7 @@ static void commands_load_few_nodes_and_survive_missing_ones(void **state) {
         "xgroup|destroy k destroy g",
         "xgroup|delconsumer k delconsumer g c10",
         "xadd k maxlen 5 9999 f v",
+        "xadd k maxlen 6000 delref 9999 f v",
     };
     (void)state;
     struct replica *a = with_group();
@@ -404,6 +467,19 @@ static void delete_if_acknowledged(struct replica *replica, int id, const bool *
     }
 }
 
+static void trim_acknowledged(struct replica *replica, const bool *is_handled) {
+    char before[TEXT_BYTES];
+    (void)snprintf(before, sizeof(before), "%s", run(replica, "xrange k - +"));
+    if (strcmp(run(replica, "xtrim k maxlen 0 acked"), "0") == 0) {
+        return;
+    }
+    for (struct view ids = view_of_string(before); ids.size > 0;) {
+        struct stream_id id;
+        assert_true(stream_id_parse(view_take_until(&ids, ' '), 0, &id));
+        assert_true(is_handled[id.ms] || run(replica, "xrange k %d %d", (int)id.ms, (int)id.ms)[0] != 0);
+    }
+}
+
 /* Any delta can be lost, any reply can be lost, and in the end one replica is lost for good. */
 static void run_history(uint64_t seed) {
     struct replica *replicas[REPLICAS] = {with_group()};
@@ -429,6 +505,9 @@ static void run_history(uint64_t seed) {
         }
         if (choice >= 8 && choice < 15) {
             acknowledge_reply(replica, is_handled);
+        }
+        if (seed % 4 == 1) {
+            trim_acknowledged(replica, is_handled);
         }
         if (seed % 2 == 0) {
             delete_if_acknowledged(replica, 1 + (int)rng_below(&rng, (uint64_t)step), is_handled);
@@ -468,6 +547,10 @@ int main(void) {
         cmocka_unit_test_teardown(one_xack_ends_two_concurrent_claims, rig_teardown),
         cmocka_unit_test_teardown(acked_keeps_late_entries_and_values, rig_teardown),
         cmocka_unit_test_teardown(acked_keeps_entries_while_a_group_may_be_missing, rig_teardown),
+        cmocka_unit_test_teardown(trimming_with_acked_keeps_late_entries, rig_teardown),
+        cmocka_unit_test_teardown(trimming_with_acked_waits_while_a_group_may_be_missing, rig_teardown),
+        cmocka_unit_test_teardown(adding_with_a_policy_for_groups_needs_a_read, rig_teardown),
+        cmocka_unit_test_teardown(a_read_claims_the_longest_idle_entries_first, rig_teardown),
         cmocka_unit_test_teardown(a_copy_keeps_late_entries_undelivered, rig_teardown),
         cmocka_unit_test_teardown(commands_load_few_nodes_and_survive_missing_ones, rig_teardown),
         cmocka_unit_test_teardown(a_long_search_pauses_and_is_not_repeated, rig_teardown),
