@@ -141,12 +141,8 @@ static size_t join_ranges(struct geohash_range *ranges, size_t count) {
 
 /* The places of a square cell share a prefix of their geohashes, so each cell is one range. This uses the smallest
  * cells of which GEOHASH_RANGES_MAX are enough. */
-size_t geohash_cover(struct place middle, double width_m, double height_m,
-                     struct geohash_range ret_ranges[GEOHASH_RANGES_MAX]) {
-    double reach = height_m / 2 / EARTH_RADIUS_M / DEGREE + MARGIN_DEGREES;
-    double latitude_max = fabs(middle.latitude) + reach < LATITUDE_MOST ? fabs(middle.latitude) + reach : LATITUDE_MOST;
-    struct parts rows = latitude_parts(middle.latitude, reach);
-    struct parts columns = longitude_parts(middle.longitude, width_m / 2, latitude_max);
+static size_t cover_parts(struct parts rows, struct parts columns,
+                          struct geohash_range ret_ranges[GEOHASH_RANGES_MAX]) {
     int shift = 0;
     while ((uint64_t)count_cells(rows, shift) * count_cells(columns, shift) > GEOHASH_RANGES_MAX) {
         shift++;
@@ -165,4 +161,57 @@ size_t geohash_cover(struct place middle, double width_m, double height_m,
         }
     }
     return join_ranges(ret_ranges, count);
+}
+
+size_t geohash_cover(struct place middle, double width_m, double height_m,
+                     struct geohash_range ret_ranges[GEOHASH_RANGES_MAX]) {
+    double reach = height_m / 2 / EARTH_RADIUS_M / DEGREE + MARGIN_DEGREES;
+    double latitude_max = fabs(middle.latitude) + reach < LATITUDE_MOST ? fabs(middle.latitude) + reach : LATITUDE_MOST;
+    return cover_parts(latitude_parts(middle.latitude, reach),
+                       longitude_parts(middle.longitude, width_m / 2, latitude_max), ret_ranges);
+}
+
+/* ---- polygons ---- */
+
+struct place polygon_centre(struct polygon polygon) {
+    double x = 0;
+    double y = 0;
+    double z = 0;
+    for (const struct place *vertex = polygon.vertices; vertex < polygon.vertices + polygon.count; vertex++) {
+        x += cos(vertex->latitude * DEGREE) * cos(vertex->longitude * DEGREE);
+        y += cos(vertex->latitude * DEGREE) * sin(vertex->longitude * DEGREE);
+        z += sin(vertex->latitude * DEGREE);
+    }
+    return (struct place){atan2(y, x) / DEGREE, atan2(z, sqrt(x * x + y * y)) / DEGREE};
+}
+
+/* Counts the edges that a line from the place to the east crosses. */
+bool polygon_contains(struct polygon polygon, struct place place) {
+    bool is_inside = false;
+    struct place from = polygon.vertices[polygon.count - 1];
+    for (size_t i = 0; i < polygon.count; i++) {
+        const struct place to = polygon.vertices[i];
+        if ((from.latitude > place.latitude) != (to.latitude > place.latitude)) {
+            const double share = (place.latitude - from.latitude) / (to.latitude - from.latitude);
+            is_inside ^= place.longitude < from.longitude + share * (to.longitude - from.longitude);
+        }
+        from = to;
+    }
+    return is_inside;
+}
+
+static struct parts parts_with(struct parts parts, double degrees, double most) {
+    const uint32_t last_part = (1U << STEPS) - 1;
+    const uint32_t part = part_of(degrees, most) < last_part ? part_of(degrees, most) : last_part;
+    return (struct parts){part < parts.first ? part : parts.first, part > parts.last ? part : parts.last};
+}
+
+size_t polygon_cover(struct polygon polygon, struct geohash_range ret_ranges[GEOHASH_RANGES_MAX]) {
+    struct parts rows = {UINT32_MAX, 0};
+    struct parts columns = {UINT32_MAX, 0};
+    for (size_t i = 0; i < polygon.count; i++) {
+        rows = parts_with(rows, polygon.vertices[i].latitude, LATITUDE_MOST);
+        columns = parts_with(columns, polygon.vertices[i].longitude, LONGITUDE_MOST);
+    }
+    return cover_parts(rows, columns, ret_ranges);
 }

@@ -42,4 +42,17 @@ enum { GEOHASH_RANGES_MAX = 16 };
 size_t geohash_cover(struct place middle, double width_m, double height_m,
                      struct geohash_range ret_ranges[GEOHASH_RANGES_MAX]);
 
+/* The edges are straight lines on a map of longitudes and latitudes, and do not cross the 180th meridian. */
+struct polygon {
+    const struct place *vertices;
+    size_t count; /* at least 1 */
+};
+
+/* The place on the sphere above the mean of the vertices. */
+struct place polygon_centre(struct polygon polygon);
+/* Uses the even-odd rule, so the edges may cross. */
+bool polygon_contains(struct polygon polygon, struct place place);
+/* Like geohash_cover(), for the polygon's bounding box. */
+size_t polygon_cover(struct polygon polygon, struct geohash_range ret_ranges[GEOHASH_RANGES_MAX]);
+
 #endif

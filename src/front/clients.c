@@ -2,6 +2,7 @@
 
 #include "front/tracking/cache_clients.h"
 #include "front/access/users.h"
+#include "front/node_names.h"
 
 enum { FLAGS_MAX = 7 };
 
@@ -74,6 +75,7 @@ static struct client_info describe(const struct session *session, struct client_
         .user = session->user != NULL ? session_user_name(session) : VIEW(""),
         .command = view_of(texts->command, command != NULL ? command_full_name(command, texts->command) : 0),
         .flags = flags_of(session, texts->flags),
+        .capabilities = session->follows_redirects ? VIEW("r") : VIEW(""),
         .opened = session->opened,
         .last_input = session->last_input,
         .database = session->database,
@@ -107,6 +109,10 @@ static void append_optional_field(struct buffer *text, struct view name, bool is
     }
 }
 
+static struct view shown_flags(const struct client_info *client) {
+    return client->flags.size > 0 ? client->flags : VIEW("N");
+}
+
 /* Every line has all fields, because client libraries fail on a line that lacks one. */
 static void append_line(struct buffer *text, const struct client_info *client, struct instant now) {
     buffer_append_view(text, VIEW("id="));
@@ -117,7 +123,7 @@ static void append_line(struct buffer *text, const struct client_info *client, s
     append_text_field(text, VIEW("name"), client->name);
     append_number_field(text, VIEW("age"), seconds_since(client->opened, now));
     append_number_field(text, VIEW("idle"), seconds_since(client->last_input, now));
-    append_text_field(text, VIEW("flags"), client->flags.size > 0 ? client->flags : VIEW("N"));
+    append_text_field(text, VIEW("flags"), shown_flags(client));
     append_number_field(text, VIEW("db"), client->database);
     append_number_field(text, VIEW("sub"), client->channels);
     append_number_field(text, VIEW("psub"), client->patterns);
@@ -140,6 +146,7 @@ static void append_line(struct buffer *text, const struct client_info *client, s
     append_number_field(text, VIEW("resp"), client->protocol);
     append_text_field(text, VIEW("lib-name"), client->library_name);
     append_text_field(text, VIEW("lib-ver"), client->library_version);
+    append_text_field(text, VIEW("capa"), client->capabilities);
     append_number_field(text, VIEW("tot-net-in"), client->totals.input_bytes);
     append_number_field(text, VIEW("tot-net-out"), client->totals.output_bytes);
     append_number_field(text, VIEW("tot-cmds"), client->totals.commands);
@@ -156,51 +163,38 @@ void client_append(struct buffer *text, const struct session *session, struct in
 
 /* ---- filters ---- */
 
-enum filter_flag {
-    FILTER_LISTENERS = 1 << 0,
-    FILTER_NORMAL = 1 << 1,
-    FILTER_NONE = 1 << 2,
-    FILTER_SKIPS_ASKER = 1 << 3,
-    FILTER_ADDRESS = 1 << 4,
-    FILTER_LOCAL_ADDRESS = 1 << 5,
-};
+static void condition_write(struct buffer *question, struct client_criterion condition) {
+    write_u8(question, condition.is_set ? 1 : 0);
+    write_sized(question, condition.value);
+}
+
+static struct client_criterion condition_read(struct reader *question) {
+    const bool is_set = read_u8(question) != 0;
+    return (struct client_criterion){is_set, read_sized(question)};
+}
 
 void client_filter_write(struct buffer *question, const struct client_filter *filter) {
-    write_u8(question,
-             (uint8_t)((filter->wants_listeners ? FILTER_LISTENERS : 0) | (filter->wants_normal ? FILTER_NORMAL : 0) |
-                       (filter->wants_none ? FILTER_NONE : 0) | (filter->skips_asker ? FILTER_SKIPS_ASKER : 0) |
-                       (filter->has_address ? FILTER_ADDRESS : 0) |
-                       (filter->has_local_address ? FILTER_LOCAL_ADDRESS : 0)));
+    write_u8(question, filter->skips_asker ? 1 : 0);
     write_u64(question, filter->asker);
-    write_u64(question, filter->age_min_s);
-    write_sized(question, filter->address);
-    write_sized(question, filter->local_address);
-    write_sized(question, filter->user);
-    write_sized(question, filter->ids);
+    for (size_t i = 0; i < CLIENT_PROPERTY_COUNT; i++) {
+        condition_write(question, filter->required[i]);
+        condition_write(question, filter->excluded[i]);
+    }
 }
 
 static struct client_filter filter_read(struct reader *question) {
-    uint8_t flags = read_u8(question);
-    struct client_filter filter = {
-        .wants_listeners = (flags & FILTER_LISTENERS) != 0,
-        .wants_normal = (flags & FILTER_NORMAL) != 0,
-        .wants_none = (flags & FILTER_NONE) != 0,
-        .skips_asker = (flags & FILTER_SKIPS_ASKER) != 0,
-        .has_address = (flags & FILTER_ADDRESS) != 0,
-        .has_local_address = (flags & FILTER_LOCAL_ADDRESS) != 0,
-        .asker = read_u64(question),
-    };
-    filter.age_min_s = read_u64(question);
-    filter.address = read_sized(question);
-    filter.local_address = read_sized(question);
-    filter.user = read_sized(question);
-    filter.ids = read_sized(question);
+    struct client_filter filter = {.skips_asker = read_u8(question) != 0};
+    filter.asker = read_u64(question);
+    for (size_t i = 0; i < CLIENT_PROPERTY_COUNT; i++) {
+        filter.required[i] = condition_read(question);
+        filter.excluded[i] = condition_read(question);
+    }
     return filter;
 }
 
 static bool is_listed(const struct client_info *client, struct view ids) {
     struct reader list = reader_of(ids);
-    bool is_there = ids.size == 0;
+    bool is_there = false;
     while (!is_there && reader_left(&list) > 0 && !list.failed) {
         uint64_t id;
         is_there = view_to_uint64(read_sized(&list), &id) && id == client->id;
@@ -208,12 +202,61 @@ static bool is_listed(const struct client_info *client, struct view ids) {
     return is_there;
 }
 
-static bool is_meant(const struct client_info *client, const struct client_filter *filter) {
-    return !filter->wants_none && (!filter->wants_listeners || client->is_subscriber) &&
-           (!filter->wants_normal || !client->is_subscriber) && (!filter->skips_asker || client->id != filter->asker) &&
-           (!filter->has_address || view_equal(filter->address, client->address)) &&
-           (!filter->has_local_address || view_equal(filter->local_address, client->local_address)) &&
-           (filter->user.size == 0 || view_equal(filter->user, client->user)) && is_listed(client, filter->ids);
+static bool has_letters(struct view letters, struct view wanted) {
+    for (size_t i = 0; i < wanted.size; i++) {
+        if (view_find(letters, wanted.data[i]) == letters.size) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool has_property(const struct client_info *client, enum client_property property, struct view value,
+                         struct instant now) {
+    uint64_t number;
+    switch (property) {
+    case CLIENT_ID:
+        return is_listed(client, value);
+    case CLIENT_TYPE:
+        return view_equal_ignoring_case(value, client->is_subscriber ? VIEW("pubsub") : VIEW("normal"));
+    case CLIENT_USER:
+        return view_equal(value, client->user);
+    case CLIENT_ADDRESS:
+        return view_equal(value, client->address);
+    case CLIENT_LOCAL_ADDRESS:
+        return view_equal(value, client->local_address);
+    case CLIENT_HOST:
+        return view_equal(value, node_address_split(client->address).host);
+    case CLIENT_NAME:
+        return value.size > 0 && view_equal(value, client->name);
+    case CLIENT_LIBRARY_NAME:
+        return value.size > 0 && view_equal(value, client->library_name);
+    case CLIENT_LIBRARY_VERSION:
+        return value.size > 0 && view_equal(value, client->library_version);
+    case CLIENT_DATABASE:
+        return view_to_uint64(value, &number) && number == client->database;
+    case CLIENT_FLAGS:
+        return has_letters(shown_flags(client), value);
+    case CLIENT_CAPABILITIES:
+        return has_letters(client->capabilities, value);
+    case CLIENT_AGE:
+        return view_to_uint64(value, &number) && seconds_since(client->opened, now) >= number;
+    case CLIENT_IDLE_TIME:
+        return view_to_uint64(value, &number) && seconds_since(client->last_input, now) >= number;
+    case CLIENT_PROPERTY_COUNT:
+        break;
+    }
+    return false;
+}
+
+static bool is_meant(const struct client_info *client, const struct client_filter *filter, struct instant now) {
+    for (enum client_property i = 0; i < CLIENT_PROPERTY_COUNT; i++) {
+        if ((filter->required[i].is_set && !has_property(client, i, filter->required[i].value, now)) ||
+            (filter->excluded[i].is_set && has_property(client, i, filter->excluded[i].value, now))) {
+            return false;
+        }
+    }
+    return !filter->skips_asker || client->id != filter->asker;
 }
 
 /* ---- listing and closing ---- */
@@ -240,7 +283,7 @@ static void visit_clients(struct front *front, client_visitor *visitor, struct s
 
 static bool list_client(void *context, const struct client_info *client) {
     const struct search *search = context;
-    if (is_meant(client, &search->filter)) {
+    if (is_meant(client, &search->filter, search->now)) {
         append_line(search->lines, client, search->now);
     }
     return false;
@@ -253,8 +296,7 @@ void clients_list(struct front *front, struct reader *question, struct buffer *t
 
 static bool kill_client(void *context, const struct client_info *client) {
     struct search *search = context;
-    const bool kills =
-        is_meant(client, &search->filter) && seconds_since(client->opened, search->now) >= search->filter.age_min_s;
+    const bool kills = is_meant(client, &search->filter, search->now);
     search->killed += kills ? 1 : 0;
     return kills;
 }

@@ -6,20 +6,36 @@
 
 enum { CLIENT_IDS_MOST = 1024 };
 
-/* Which sessions are meant: those that every part lets pass; what is empty says nothing. */
+/* What a filter can ask about a connection. Nodes send these values to each other. */
+enum client_property {
+    CLIENT_ID,   /* one of several: a sized decimal for each */
+    CLIENT_TYPE, /* "normal" or "pubsub"; no connection has another type */
+    CLIENT_USER,
+    CLIENT_ADDRESS,
+    CLIENT_LOCAL_ADDRESS,
+    CLIENT_HOST,
+    CLIENT_NAME,
+    CLIENT_LIBRARY_NAME,
+    CLIENT_LIBRARY_VERSION,
+    CLIENT_DATABASE,
+    CLIENT_FLAGS,        /* all of these letters */
+    CLIENT_CAPABILITIES, /* all of these letters */
+    CLIENT_AGE,          /* at least so many seconds */
+    CLIENT_IDLE_TIME,    /* at least so many seconds */
+    CLIENT_PROPERTY_COUNT,
+};
+
+struct client_criterion {
+    bool is_set;
+    struct view value; /* a number is in decimal */
+};
+
+/* A connection passes if it meets every required condition, and no excluded one. */
 struct client_filter {
-    struct view ids; /* a sized decimal for each */
-    struct view address;
-    struct view local_address;
-    struct view user; /* who has logged in as that one */
-    bool has_address;
-    bool has_local_address;
-    bool wants_listeners; /* TYPE pubsub: in the middle of SUBSCRIBE */
-    bool wants_normal;    /* TYPE normal */
-    bool wants_none;      /* of a type that there is not here */
+    struct client_criterion required[CLIENT_PROPERTY_COUNT];
+    struct client_criterion excluded[CLIENT_PROPERTY_COUNT];
     bool skips_asker;
-    uint64_t age_min_s; /* MAXAGE */
-    uint64_t asker;     /* its session's id; it is closed behind its reply */
+    uint64_t asker; /* its session's id; it is closed behind its reply */
 };
 
 /* Connections of both APIs take their ids from here. */

@@ -152,10 +152,10 @@ static bool find_range(const struct command_keys *keys, const struct view *argum
     }
     if (keys->counted_by != 0) {
         bool is_there = (size_t)keys->counted_by < count && view_to_uint64(arguments[keys->counted_by], &number);
-        if (!is_there || number == 0 || number > count - (size_t)keys->first) {
+        if (!is_there || number == 0 || number > (count - (size_t)keys->first) / (size_t)keys->step) {
             return false;
         }
-        *ret_last = *ret_first + (size_t)number - 1;
+        *ret_last = *ret_first + ((size_t)number - 1) * (size_t)keys->step;
         return true;
     }
     size_t behind = keys->last >= 0 ? 0 : (size_t)-keys->last;

@@ -91,6 +91,17 @@ void front_list_settings(const struct front *front, void (*emit)(void *context, 
     if (front->port.driver.configuration != NULL) {
         front->port.driver.configuration(front->port.driver.self, emit, context);
     }
+    if (front_zone(front).size > 0) {
+        emit(context, VIEW("availability-zone"), front_zone(front));
+    }
+}
+
+struct view front_zone(const struct front *front) {
+    if (front->node_port->core == NULL) {
+        return VIEW("");
+    }
+    const struct cluster_view cluster = core_cluster(front->node_port->core);
+    return view_of_string(ring_member(cluster.ring, cluster.self)->zone);
 }
 
 bool front_has_other_regions(const struct front *front) {

@@ -314,6 +314,7 @@ struct session {
     bool has_invalidations;  /* that wait for its replies (tracking/invalidations.h) */
     bool never_evict;
     bool never_touch;
+    bool follows_redirects;  /* CLIENT CAPA redirect; only CLIENT LIST and its filters use it */
     bool reads_stale;        /* READONLY: it reads linearizable keys from one replica */
     enum reply_mode replies; /* CLIENT REPLY */
     bool redirects;          /* session_redirect() */
@@ -435,6 +436,8 @@ void session_hold_reply(struct front *front, struct session *session);
 enum key_turn session_turn(struct front *front, struct session *session, const struct operation *operation);
 void front_list_settings(const struct front *front, void (*emit)(void *context, struct view name, struct view value),
                          void *context);
+/* The zone of this node's member. It is empty in a front without a core. */
+struct view front_zone(const struct front *front);
 bool front_has_other_regions(const struct front *front);
 void front_wake_paused(struct front *front);
 /* CLIENT PAUSE holds such commands back, ... */

@@ -176,7 +176,7 @@ static void type_geodist(struct type_call *call) {
 
 enum search_form { SEARCH_BY_OPTIONS, SEARCH_AROUND_PLACE, SEARCH_AROUND_MEMBER };
 enum search_middle { MIDDLE_NONE, MIDDLE_OF_MEMBER, MIDDLE_OF_PLACE };
-enum search_shape { SHAPE_NONE, SHAPE_CIRCLE, SHAPE_BOX };
+enum search_shape { SHAPE_NONE, SHAPE_CIRCLE, SHAPE_BOX, SHAPE_POLYGON };
 
 struct search {
     const struct collection *set;
@@ -187,6 +187,7 @@ struct search {
     double radius_m;
     double width_m;
     double height_m;
+    struct polygon polygon;
     double unit_m;
     int64_t limit; /* 0: none */
     bool is_any;   /* ANY: stop at the first matches */
@@ -240,6 +241,33 @@ static bool read_box(struct type_call *call, size_t argument, struct search *sea
     return is_good;
 }
 
+/* Returns how many arguments the number of vertices and the vertices take, or 0 after an error. */
+static size_t read_polygon(struct type_call *call, size_t argument, struct search *search) {
+    enum { VERTICES_MIN = 3, VERTICES_MAX = 10000 };
+    int64_t count;
+    if (!view_to_int64(call->arguments[argument], &count) || count > INT32_MAX) {
+        type_error(call, VIEW("ERR invalid number of vertices"));
+    } else if (count < VERTICES_MIN || (size_t)count > (call->count - argument - 1) / 2) {
+        type_error(call, VIEW("ERR GEOSEARCH BYPOLYGON must have at least 3 vertices"));
+    } else if (count > VERTICES_MAX) {
+        type_error(call, VIEW("ERR a polygon can have at most 10000 vertices; simplify it, or search it in parts"));
+    }
+    if (call->has_failed) {
+        return 0;
+    }
+    struct place *vertices = ARENA_ARRAY(call->arena, struct place, (size_t)count);
+    for (size_t i = 0; i < (size_t)count; i++) {
+        if (!read_place(call, argument + 1 + 2 * i, &vertices[i])) {
+            return 0;
+        }
+    }
+    search->shape = SHAPE_POLYGON;
+    search->polygon = (struct polygon){vertices, (size_t)count};
+    search->middle = polygon_centre(search->polygon);
+    search->unit_m = 1;
+    return 1 + 2 * (size_t)count;
+}
+
 static bool *find_flag(struct type_call *call, size_t argument, struct search *search) {
     const struct {
         struct view word;
@@ -261,6 +289,14 @@ static bool *find_flag(struct type_call *call, size_t argument, struct search *s
  * another option or is invalid. */
 static size_t read_where(struct type_call *call, size_t argument, struct search *search) {
     size_t behind = call->count - argument - 1;
+    if (search->shape == SHAPE_POLYGON) { /* a polygon is both the centre and the shape */
+        return 0;
+    }
+    if (behind >= 2 && search->shape == SHAPE_NONE && search->from == MIDDLE_NONE &&
+        type_is(call, argument, VIEW("bypolygon"))) {
+        const size_t taken = read_polygon(call, argument + 1, search);
+        return taken > 0 ? 1 + taken : 0;
+    }
     if (behind >= 1 && search->from != MIDDLE_OF_PLACE && type_is(call, argument, VIEW("frommember"))) {
         return read_member(call, argument + 1, search) ? 2 : 0;
     }
@@ -334,7 +370,7 @@ static bool read_search(struct type_call *call, size_t argument, enum search_for
         TYPE_ERROR_OF(call,
                       form == SEARCH_BY_OPTIONS ? VIEW("ERR GEOSEARCHSTORE") : VIEW("ERR STORE option in GEORADIUS"),
                       VIEW(" is not compatible with WITHDIST, WITHHASH and WITHCOORD options"));
-    } else if (search->from == MIDDLE_NONE) {
+    } else if (search->from == MIDDLE_NONE && search->shape != SHAPE_POLYGON) {
         name_error(call, "FROMMEMBER or FROMLONLAT");
     } else if (search->shape == SHAPE_NONE) {
         name_error(call, "BYRADIUS and BYBOX");
@@ -357,16 +393,31 @@ static uint32_t rank_of_geohash(const struct collection *set, uint64_t geohash) 
                            (struct element_bound){.side = BOUND_BEFORE_SCORE, .score = (double)geohash});
 }
 
+static bool is_inside(const struct search *search, struct place place, double distance_m) {
+    if (search->shape == SHAPE_POLYGON) {
+        pace(search->set->arena, PACE_COMPARISON * (search->polygon.count / 8));
+        return polygon_contains(search->polygon, place);
+    }
+    return search->shape == SHAPE_CIRCLE ? distance_m <= search->radius_m
+                                         : place_is_in_box(place, search->middle, search->width_m, search->height_m);
+}
+
+static size_t cover_area(const struct search *search, struct geohash_range ret_ranges[GEOHASH_RANGES_MAX]) {
+    if (search->shape == SHAPE_POLYGON) {
+        return polygon_cover(search->polygon, ret_ranges);
+    }
+    const bool is_circle = search->shape == SHAPE_CIRCLE;
+    return geohash_cover(search->middle, is_circle ? 2 * search->radius_m : search->width_m,
+                         is_circle ? 2 * search->radius_m : search->height_m, ret_ranges);
+}
+
 static void search_range(const struct search *search, struct geohash_range range, struct collection *found) {
     struct span span = {rank_of_geohash(search->set, range.from), rank_of_geohash(search->set, range.to)};
     struct collection_cursor cursor = collection_cursor(search->set, ORDER_BY_SCORE, span, FORWARDS);
     for (const struct item *item; !has_enough(search, found) && (item = collection_next(&cursor)) != NULL;) {
         struct place place = place_of(item);
         double distance_m = place_distance_m(search->middle, place);
-        bool is_inside = search->shape == SHAPE_CIRCLE
-                             ? distance_m <= search->radius_m
-                             : place_is_in_box(place, search->middle, search->width_m, search->height_m);
-        if (is_inside) {
+        if (is_inside(search, place, distance_m)) {
             (void)collection_set(found, item->name, score_bytes(distance_m / search->unit_m, found->arena));
         }
     }
@@ -376,11 +427,7 @@ static void search_range(const struct search *search, struct geohash_range range
 static struct item_list find_places(struct type_call *call, const struct search *search) {
     struct collection *found = collection_new(VALUE_SCORE, call->now, call->arena);
     struct geohash_range ranges[GEOHASH_RANGES_MAX];
-    bool is_circle = search->shape == SHAPE_CIRCLE;
-    size_t count = search->set->count == 0
-                       ? 0
-                       : geohash_cover(search->middle, is_circle ? 2 * search->radius_m : search->width_m,
-                                       is_circle ? 2 * search->radius_m : search->height_m, ranges);
+    size_t count = search->set->count == 0 ? 0 : cover_area(search, ranges);
     for (size_t i = 0; i < count && !has_enough(search, found); i++) {
         search_range(search, ranges[i], found);
     }
@@ -508,11 +555,12 @@ static const struct type_command rows[] = {
     ON_KEY("geohash", type_geohash, TYPE_READS, -2, COMMAND_READONLY, GROUP_GEO, ONE_KEY(KEY_RO | KEY_ACCESS), NULL,
            "3.2.0", "Returns the geohash strings of members", COST_PER_ELEMENT, NOTE_NONE),
     ON_KEY("geosearch", type_geosearch, TYPE_READS, -7, COMMAND_READONLY, GROUP_GEO, ONE_KEY(KEY_RO | KEY_ACCESS), NULL,
-           "6.2.0", "Finds the members inside a circle or rectangle", COST_SEARCH, NOTE_NONE),
+           "6.2.0", "Finds the members inside a circle, rectangle or polygon", COST_SEARCH,
+           "`BYPOLYGON` follows Valkey, and takes up to 10,000 vertices."),
     ON_KEYS("geosearchstore", type_geosearchstore, TYPE_WRITES, ROUTE_KEYS, -8,
             COMMAND_JOINT | COMMAND_WRITE | COMMAND_DENYOOM, GROUP_GEO, TWO_KEYS(KEY_OW | KEY_UPDATE),
-            SECOND_KEY(KEY_RO | KEY_ACCESS), NULL, "6.2.0", "Stores the members found inside a circle or rectangle",
-            COST_SEARCH, NOTE_ATOMIC),
+            SECOND_KEY(KEY_RO | KEY_ACCESS), NULL, "6.2.0",
+            "Stores the members found inside a circle, rectangle or polygon", COST_SEARCH, NOTE_ATOMIC),
     ON_KEYS("georadius", type_georadius, TYPE_READS, ROUTE_STORE_OPTION, -6, RADIUS_FLAGS, GROUP_GEO,
             ONE_KEY(KEY_RO | KEY_ACCESS), STORE_OPTION(6), NULL, "3.2.0",
             "Finds the members within a radius of a position", COST_SEARCH, STORES),

@@ -12,7 +12,7 @@ struct scan_options {
     int64_t count;
 };
 
-/* Reads MATCH, COUNT and NOVALUES, which follow the cursor. */
+/* Reads MATCH, COUNT, NOVALUES and NOSCORES, which follow the cursor. */
 static bool read_options(struct type_call *call, struct scan_options *options) {
     for (size_t i = 3; i < call->count; i++) {
         bool has_value = i + 1 < call->count;
@@ -32,6 +32,8 @@ static bool read_options(struct type_call *call, struct scan_options *options) {
                 type_error(call, VIEW(SCAN_NOVALUES_NEEDS_HASH));
                 return false;
             }
+            options->omits_values = true;
+        } else if (call->collection->kind == VALUE_SCORE && type_is(call, i, VIEW("noscores"))) {
             options->omits_values = true;
         } else {
             type_syntax_error(call);

@@ -6,12 +6,13 @@
 #include "base/sort.h"
 
 enum operation { OPERATION_UNION, OPERATION_INTERSECTION, OPERATION_DIFFERENCE };
-enum aggregate { AGGREGATE_SUM, AGGREGATE_MIN, AGGREGATE_MAX };
+enum aggregate { AGGREGATE_SUM, AGGREGATE_MIN, AGGREGATE_MAX, AGGREGATE_COUNT };
 enum outcome { OUTCOME_RETURNED, OUTCOME_STORED, OUTCOME_COUNTED };
 
 struct source {
     const struct collection *members;
     double weight;
+    bool ignores_scores; /* every member counts as 1 */
 };
 
 struct combination {
@@ -63,6 +64,7 @@ static bool open_sources(struct type_call *call, struct combination *combination
         combination->sources[i] = (struct source){
             .members = type_open_source(call, i, is_plain ? VALUE_MEMBER : VALUE_SCORE),
             .weight = 1,
+            .ignores_scores = is_plain,
         };
         if (call->has_failed) {
             return false;
@@ -88,6 +90,8 @@ static bool read_aggregate(struct type_call *call, size_t argument, enum aggrega
         *ret = AGGREGATE_MIN;
     } else if (type_is(call, argument, VIEW("max"))) {
         *ret = AGGREGATE_MAX;
+    } else if (type_is(call, argument, VIEW("count"))) {
+        *ret = AGGREGATE_COUNT;
     } else {
         type_syntax_error(call);
     }
@@ -129,6 +133,9 @@ static bool read_combination(struct type_call *call, struct combination *combina
         }
         i += taken;
     }
+    for (i = 0; combination->aggregate == AGGREGATE_COUNT && i < combination->count; i++) {
+        combination->sources[i].ignores_scores = true;
+    }
     return true;
 }
 
@@ -140,7 +147,7 @@ static double number_or_zero(double number) {
 }
 
 static double weighted_score(const struct source *source, const struct item *item) {
-    return source->weight * (source->members->kind == VALUE_MEMBER ? 1 : score_read(item->bytes));
+    return source->weight * (source->ignores_scores ? 1 : score_read(item->bytes));
 }
 
 /* `b` may be NaN. A sum is then 0, and the minimum and the maximum are `a`. */
@@ -151,6 +158,7 @@ static double join_scores(enum aggregate aggregate, double a, double b) {
     case AGGREGATE_MAX:
         return b > a ? b : a;
     case AGGREGATE_SUM:
+    case AGGREGATE_COUNT:
         break;
     }
     return number_or_zero(a + b);

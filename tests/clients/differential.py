@@ -27,7 +27,7 @@ import time
 
 import redis_versions
 from generated_collections import PAYLOADS as COLLECTIONS, FORMS, SCORES, WAITING, cleared_away, look_at
-from generated_recent import RECENT, sort_patterns
+from generated_recent import RECENT, UNRELEASED, sort_patterns
 from same_replies import differences, harness, read_reply
 from servers import MOVED_OFFSET, REDIS, RedisCluster, Reference
 
@@ -314,11 +314,11 @@ class Generator:
 class RecentGenerator(Generator):
     takes_more_since_7_0 = ()
 
-    def __init__(self, seed, reference):
+    def __init__(self, seed, reference, makers=(*RECENT, *UNRELEASED)):
         super().__init__(seed)
         self.reference = reference
         self.varies_arity = reference.has(redis=(8, 8), valkey=(9, 0))  # earlier ones word these errors differently
-        self.forms = {make: forms for make in RECENT if (forms := make(self))}
+        self.forms = {make: forms for make in makers if (forms := make(self))}
         self.kinds = self.random.choices(list(self.forms), k=2)
         if reference.name == "valkey" and any("HSETEX" in self.forms[kind] for kind in self.kinds):
             self.varies_arity = False  # Gramme has Redis' errors for a malformed HSETEX

@@ -137,6 +137,81 @@ def stored_places(draw):
             "GEORADIUSBYMEMBER": lambda: ["places", of.name(), *search()]}
 
 
+def several_keys_with_a_ttl(draw):
+    """Valkey words the errors differently."""
+    if not draw.reference.has(redis=(8, 4)):
+        return {}
+    of = Draws(draw, "string")
+
+    def setting():
+        keys = of.keys()
+        return [str(len(keys)), *[word for key in keys for word in (key, draw.value())],
+                *of.options(["NX"], ["XX"], ["KEEPTTL"], ["EX", "100000"], ["PXAT", "1"], ["PX", "0"], ["GET"])]
+
+    return {"MSETEX": setting, "TTL": lambda: [of.key()], "GET": lambda: [of.key()], "DEL": lambda: [of.key()]}
+
+
+def bit_operators(draw):
+    if not draw.reference.has(redis=(8, 2)):
+        return {}
+    of = Draws(draw, "string")
+    return {"SET": lambda: [of.key(), draw.value()], "GET": lambda: [of.key()],
+            "BITOP": lambda: [of.word("DIFF", "DIFF1", "ANDOR", "ONE"), of.key(), *of.keys()]}
+
+
+def trimming_policies(draw):
+    forms = deletion_policies(draw)
+    of = Draws(draw, "stream")
+
+    def trimming():
+        limit = of.any([["MAXLEN", str(draw.random.randint(0, 9))], ["MINID", f"1-{draw.random.randint(0, 30)}"]])
+        policy = [of.word("KEEPREF", "DELREF", "ACKED", "ACKED") for _ in range(of.any([1, 1, 1, 1, 1, 2]))]
+        return of.any([policy + limit, limit + policy])
+
+    return forms and {**forms, "XADD": lambda: ["jobs", *of.any([[], [], [], trimming()]), "1-*", "f", "v"],
+                      "XTRIM": lambda: ["jobs", *trimming()], "XRANGE": lambda: ["jobs", "-", "+"],
+                      "XACK": lambda: ["jobs", of.any("gh"), *(f"1-{draw.random.randint(0, 30)}" for _ in range(9))]}
+
+
+def counted_members(draw):
+    if not draw.reference.has(redis=(8, 8)):
+        return {}
+    of = Draws(draw, "zset")
+
+    def combining():
+        keys = of.keys()
+        weights = ["WEIGHTS", *(of.any(["2", "-1", "0.5", "0"]) for _ in keys)]
+        return [str(len(keys)), *keys, *of.options(weights), "AGGREGATE", of.word("COUNT"), "WITHSCORES"]
+
+    return {"ZUNION": combining, "ZINTER": combining,
+            "ZADD": lambda: [of.key(), of.any(["0", "-2", "2.5", "inf"]), of.name()]}
+
+
+def polygons(draw):
+    if not draw.reference.has(valkey=(9, 0)):
+        return {}
+    of = Draws(draw, "geo")
+
+    def place():
+        return [f"{draw.random.uniform(-40, 40):.4f}" for _ in range(2)]
+
+    def search():
+        count = draw.random.randint(2, 6)
+        return ["places", "BYPOLYGON", str(count), *[word for _ in range(count) for word in place()],
+                of.word("ASC", "DESC"), *of.options(["WITHDIST"], ["COUNT", "2"])]
+
+    return {"GEOADD": lambda: ["places", *place(), of.name()], "GEOSEARCH": search}
+
+
+# The latest release of Gramme lacks these, so tests/releases does not send them.
+UNRELEASED = [
+    several_keys_with_a_ttl,
+    bit_operators,
+    trimming_policies,
+    counted_members,
+    polygons,
+]
+
 RECENT = [
     sort_patterns,
     stored_places,

@@ -74,6 +74,10 @@ static const char *const words[] = {
 
 enum { WORD_COUNT = sizeof(words) / sizeof(words[0]), LONG_TEXT = 254, MANY_NUMBERS = 255 };
 
+/* These take the marks below LONG_TEXT, downwards. Another entry in `words` would change the length of every literal in
+ * the corpus. */
+static const char *const more_words[] = {"keepref", "delref", "acked", "bypolygon", "noscores"};
+
 static struct view number_text(struct fuzzed_program *program, uint64_t number) {
     uint8_t *text = arena_take(&program->arena, DECIMAL_BYTES_MOST);
     return view_of(text, (size_t)(decimal_store(text, number) - text));
@@ -87,6 +91,9 @@ static struct view read_argument(struct fuzzed_program *program, uint8_t mark) {
         uint8_t *text = arena_take(&program->arena, 300);
         memset(text, 'x', 300);
         return view_of(text, 300);
+    }
+    if (mark >= LONG_TEXT - sizeof(more_words) / sizeof(more_words[0])) {
+        return view_of_string(more_words[LONG_TEXT - 1 - mark]);
     }
     return read_bytes(&program->input, mark - (size_t)WORD_COUNT);
 }

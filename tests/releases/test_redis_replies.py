@@ -9,6 +9,7 @@ import same_replies
 from commands.test_roles import ask_from, roles
 from comparison import FIRST_SEED, Comparison, Difference
 from differential import Generator, RecentGenerator, ask, ask_unless_refused, in_scripts, told_by_scripts
+from generated_recent import RECENT
 from harness import ReplyError, run_tests, wait_until
 from support.command_examples import ON_KEYS, WITHOUT_KEYS
 
@@ -62,7 +63,7 @@ def from_empty(node, protocol, commands):
 def test_generated_commands():
     with Comparison(changes.OF_COMMANDS, nodes=3) as comparison:
         for seed in range(FIRST_SEED, FIRST_SEED + BATCHES):
-            sent = (RecentGenerator(seed, LATEST_REDIS) if seed % 5 == 0 else Generator(seed)).batch()
+            sent = (RecentGenerator(seed, LATEST_REDIS, RECENT) if seed % 5 == 0 else Generator(seed)).batch()
             groups = [[command] for command in sent]
             if seed % 5 == 1:
                 groups, sent = in_scripts(comparison.new.nodes[0].port, sent)

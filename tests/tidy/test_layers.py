@@ -143,7 +143,7 @@ EXTRA_SYMBOLS = {
     # They allocate stacks without huge pages, and switch between them within the calling thread.
     "base/fiber.c": {"mmap", "mmap64", "madvise", "munmap", "getcontext", "makecontext", "swapcontext"},
     "base/float_text.c": {"strtold", "strtod", "snprintf"},
-    "base/geohash.c": {"sin", "cos", "asin", "sqrt"},
+    "base/geohash.c": {"sin", "cos", "sincos", "asin", "atan2", "sqrt"},
     "base/hyperloglog.c": {"sqrt"},
     # They convert a given time in UTC, and read no clock. glibc loads the zone file once, for its leap seconds.
     "base/time_text.c": {"gmtime_r", "timegm", "strftime", "strptime", "snprintf"},

@@ -383,31 +383,82 @@ static bool read_operands(struct call *call, const struct view *keys, size_t cou
     return !call->has_failed;
 }
 
-static bool read_bit_operation(struct call *call, enum bit_operation *ret) {
-    static const struct {
-        const char *name;
-        enum bit_operation operation;
-    } operations[] = {{"and", BITS_AND}, {"or", BITS_OR}, {"xor", BITS_XOR}, {"not", BITS_NOT}};
-    for (size_t i = 0; i < sizeof(operations) / sizeof(operations[0]); i++) {
-        if (call_is(call, 1, view_of_string(operations[i].name))) {
-            *ret = operations[i].operation;
-            return true;
+/* The first four have the values of enum bit_operation. */
+enum bitop {
+    BITOP_AND = BITS_AND,
+    BITOP_OR = BITS_OR,
+    BITOP_XOR = BITS_XOR,
+    BITOP_NOT = BITS_NOT,
+    BITOP_DIFF,  /* set in the first source, and in no other */
+    BITOP_DIFF1, /* set in another source, and not in the first */
+    BITOP_ANDOR, /* set in the first source, and in another */
+    BITOP_ONE,   /* set in exactly one source */
+};
+
+static bool read_bitop(struct call *call, size_t source_count, enum bitop *ret) {
+    static const char *const names[] = {
+        [BITOP_AND] = "AND",   [BITOP_OR] = "OR",       [BITOP_XOR] = "XOR",     [BITOP_NOT] = "NOT",
+        [BITOP_DIFF] = "DIFF", [BITOP_DIFF1] = "DIFF1", [BITOP_ANDOR] = "ANDOR", [BITOP_ONE] = "ONE",
+    };
+    enum bitop bitop = BITOP_AND;
+    while (bitop < BITOP_ONE && !call_is(call, 1, view_of_string(names[bitop]))) {
+        bitop++;
+    }
+    const struct view name = view_of_string(names[bitop]);
+    if (!call_is(call, 1, name)) {
+        call_syntax_error(call);
+    } else if (bitop == BITOP_NOT && source_count != 1) {
+        call_error(call, VIEW("ERR BITOP NOT must be called with a single source key."));
+    } else if (bitop >= BITOP_DIFF && bitop <= BITOP_ANDOR && source_count < 2) {
+        CALL_ERROR_OF(call, VIEW("ERR BITOP "), name, VIEW(" must be called with at least two source keys."));
+    } else {
+        *ret = bitop;
+        return true;
+    }
+    return false;
+}
+
+static void keep_single_bits(const struct view *sources, size_t count, uint8_t *restrict to, uint8_t *restrict seen,
+                             size_t size) {
+    memset(to, 0, size);
+    memset(seen, 0, size);
+    for (const struct view *source = sources; source < sources + count; source++) {
+        for (size_t i = 0; i < source->size; i++) {
+            to[i] = (uint8_t)((to[i] & ~source->data[i]) | (source->data[i] & ~seen[i]));
+            seen[i] |= source->data[i];
         }
     }
-    call_syntax_error(call);
-    return false;
+}
+
+/* `size` is that of the longest source, and is not 0. */
+static void combine_sources(enum bitop bitop, const struct view *sources, size_t count, uint8_t *to, size_t size,
+                            struct arena *arena) {
+    if (bitop <= BITOP_NOT) {
+        bits_combine((enum bit_operation)bitop, sources, count, to, size);
+        return;
+    }
+    if (bitop == BITOP_ONE) {
+        keep_single_bits(sources, count, to, arena_take(arena, size), size);
+        return;
+    }
+    const struct view first = sources[0];
+    const uint8_t invert_first = bitop == BITOP_DIFF1 ? UINT8_MAX : 0;
+    const uint8_t invert_others = bitop == BITOP_DIFF ? UINT8_MAX : 0;
+    bits_combine(BITS_OR, sources + 1, count - 1, to, size);
+    for (size_t i = 0; i < first.size; i++) {
+        to[i] = (uint8_t)((first.data[i] ^ invert_first) & (to[i] ^ invert_others));
+    }
+    if (bitop != BITOP_DIFF1) {
+        memset(to + first.size, 0, size - first.size);
+    }
 }
 
 /* BITOP operation target source [source ...]. It always runs in a transaction (front/transactions/joint.h). An empty
  * result deletes the target. */
 void run_bitop(struct call *call) {
     const size_t count = call->count - 3;
-    enum bit_operation operation;
-    if (!read_bit_operation(call, &operation)) {
-        return;
-    }
-    if (operation == BITS_NOT && count != 1) {
-        call_error(call, VIEW("ERR BITOP NOT must be called with a single source key."));
+    enum bitop bitop;
+    if (!read_bitop(call, count, &bitop)) {
         return;
     }
     for (size_t i = 2; i < call->count; i++) {
@@ -425,7 +476,7 @@ void run_bitop(struct call *call) {
     }
     uint8_t *combined = arena_take(call->turn->arena, size);
     if (size > 0) {
-        bits_combine(operation, values, count, combined, size);
+        combine_sources(bitop, values, count, combined, size, call->turn->arena);
     }
     const struct operation write = {
         .kind = OPERATION_PUT,

@@ -4,6 +4,7 @@
 #include "front/commands/commands.h"
 #include "front/threads.h"
 #include "front/access/users.h"
+#include "ring/database.h"
 
 void run_client_id(struct call *call) {
     resp_write_integer(call->reply, (int64_t)call->session->id);
@@ -49,6 +50,14 @@ void run_client_setinfo(struct call *call) {
         session_keep(call->front, is_name ? &session->library_name : &session->library_version, value);
         call_ok(call);
     }
+}
+
+/* Unknown capabilities are ignored, so that a newer client can name them. */
+void run_client_capa(struct call *call) {
+    for (size_t i = 2; i < call->count; i++) {
+        call->session->follows_redirects |= call_is(call, i, VIEW("redirect"));
+    }
+    call_ok(call);
 }
 
 /* The flag, unless it is neither ON nor OFF. */
@@ -97,34 +106,167 @@ void run_client_info(struct call *call) {
     resp_write_verbatim(call->reply, "txt", buffer_view(text), call_protocol(call));
 }
 
-static bool read_ids(struct call *call, size_t first, size_t last, struct client_filter *filter) {
+/* Reads one id, and any numbers after it. Returns how many there are, or 0 after an error. */
+static size_t read_ids(struct call *call, size_t first, struct view *ret_ids) {
+    const bool is_kill = call->command->run == run_client_kill;
     struct buffer *ids = &call->front->ids;
+    size_t end = first;
     buffer_clear(ids);
-    if (last - first > CLIENT_IDS_MOST) {
-        call_error(call, VIEW("ERR too many client IDs: the limit is 1024 per command"));
-        return false;
-    }
-    for (size_t i = first; i < last; i++) {
-        uint64_t id;
-        if (!view_to_uint64(call->arguments[i], &id) || id == 0) {
-            call_error(call, VIEW("ERR Invalid client ID"));
-            return false;
+    for (; end < call->count; end++) {
+        int64_t id = 0;
+        const bool is_number = view_to_int64(call->arguments[end], &id);
+        if (!is_number && end > first) {
+            break;
         }
-        write_sized(ids, call->arguments[i]);
+        if (!is_number || id <= 0) {
+            call_error(call, is_kill ? VIEW("ERR client-id should be greater than 0") : VIEW("ERR Invalid client ID"));
+            return 0;
+        }
+        if (end - first == CLIENT_IDS_MOST) {
+            call_error(call, VIEW("ERR too many client IDs: the limit is 1024 per command"));
+            return 0;
+        }
+        write_sized(ids, call->arguments[end]);
     }
-    filter->ids = buffer_view(ids);
-    return true;
+    *ret_ids = arena_copy(call->turn->arena, buffer_view(ids));
+    return end - first;
 }
 
-/* Nobody here is a replica or a primary. */
-static bool read_type(struct call *call, size_t argument, struct client_filter *filter) {
-    filter->wants_normal = call_is(call, argument, VIEW("normal"));
-    filter->wants_listeners = call_is(call, argument, VIEW("pubsub"));
-    filter->wants_none = call_is(call, argument, VIEW("master")) || call_is(call, argument, VIEW("primary")) ||
-                         call_is(call, argument, VIEW("replica")) || call_is(call, argument, VIEW("slave"));
-    if (!filter->wants_normal && !filter->wants_listeners && !filter->wants_none) {
-        CALL_ERROR_OF(call, VIEW("ERR Unknown client type '"), call->arguments[argument], VIEW("'"));
-        return false;
+static bool check_type(struct call *call, size_t argument) {
+    static const char *const types[] = {"normal", "pubsub", "master", "primary", "replica", "slave"};
+    for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++) {
+        if (call_is(call, argument, view_of_string(types[i]))) {
+            return true;
+        }
+    }
+    CALL_ERROR_OF(call, VIEW("ERR Unknown client type '"), call->arguments[argument], VIEW("'"));
+    return false;
+}
+
+static bool check_user(struct call *call, struct view name) {
+    const bool exists = users_find(buffer_view(&call->front->users), name, &(struct user_line){0});
+    if (!exists) {
+        CALL_ERROR_OF(call, VIEW("ERR No such user '"), name, VIEW("'"));
+    }
+    return exists;
+}
+
+/* Every connection is compared with each letter, so their number is limited too. */
+static bool check_letters(struct call *call, struct view letters, struct view known, struct view error) {
+    bool is_valid = letters.size <= CLIENT_TEXT_BYTES;
+    for (size_t i = 0; is_valid && i < letters.size; i++) {
+        is_valid = view_find(known, letters.data[i]) < known.size;
+    }
+    if (!is_valid) {
+        CALL_ERROR_OF(call, error, view_truncated(letters, CLIENT_TEXT_BYTES));
+    }
+    return is_valid;
+}
+
+static bool check_number(struct call *call, struct view text, struct view name, bool is_database) {
+    int64_t number;
+    if (!view_to_int64(text, &number)) {
+        CALL_ERROR_OF(call, VIEW("ERR "), name, VIEW(" is not an integer or out of range"));
+    } else if (is_database && (number < 0 || number >= DATABASE_COUNT)) {
+        CALL_ERROR_OF(call, VIEW("ERR "), name, VIEW(" number should be between 0 and 15"));
+    } else if (!is_database && number <= 0) {
+        CALL_ERROR_OF(call, VIEW("ERR "), name, VIEW(" should be greater than 0"));
+    } else {
+        return true;
+    }
+    return false;
+}
+
+static bool check_value(struct call *call, enum client_property property, size_t argument, bool is_excluded) {
+    const struct view value = call->arguments[argument];
+    switch (property) {
+    case CLIENT_TYPE:
+        return check_type(call, argument);
+    case CLIENT_USER:
+        return check_user(call, value);
+    case CLIENT_DATABASE:
+        return check_number(call, value, is_excluded ? VIEW("NOT-DB") : VIEW("DB"), true);
+    case CLIENT_FLAGS: /* Valkey's letters; Gramme's connections never have most of them */
+        return check_letters(call, value, VIEW("ABEIMNOPRSTUbcdeirtux"),
+                             is_excluded ? VIEW("ERR Unknown flags found in the NOT-FLAGS filter: ")
+                                         : VIEW("ERR Unknown flags found in the provided filter: "));
+    case CLIENT_CAPABILITIES:
+        return check_letters(call, value, VIEW("r"),
+                             is_excluded ? VIEW("ERR Unknown capa found in the NOT-CAPA filter: ")
+                                         : VIEW("ERR Unknown capa found in the provided filter: "));
+    case CLIENT_AGE:
+        return check_number(call, value, VIEW("maxage"), false);
+    case CLIENT_IDLE_TIME:
+        return check_number(call, value, VIEW("idle"), false);
+    default:
+        return true;
+    }
+}
+
+/* Returns CLIENT_PROPERTY_COUNT if the word names no property. */
+static enum client_property property_named(struct view word, bool *ret_is_excluded) {
+    static const char *const names[CLIENT_PROPERTY_COUNT] = {
+        [CLIENT_ID] = "id",
+        [CLIENT_TYPE] = "type",
+        [CLIENT_USER] = "user",
+        [CLIENT_ADDRESS] = "addr",
+        [CLIENT_LOCAL_ADDRESS] = "laddr",
+        [CLIENT_HOST] = "ip",
+        [CLIENT_NAME] = "name",
+        [CLIENT_LIBRARY_NAME] = "lib-name",
+        [CLIENT_LIBRARY_VERSION] = "lib-ver",
+        [CLIENT_DATABASE] = "db",
+        [CLIENT_FLAGS] = "flags",
+        [CLIENT_CAPABILITIES] = "capa",
+        [CLIENT_AGE] = "maxage",
+        [CLIENT_IDLE_TIME] = "idle",
+    };
+    const struct view negation = VIEW("not-");
+    *ret_is_excluded = view_equal_ignoring_case(view_truncated(word, negation.size), negation);
+    word = *ret_is_excluded ? view_from(word, negation.size) : word;
+    enum client_property property = 0;
+    while (property < CLIENT_PROPERTY_COUNT && !view_equal_ignoring_case(word, view_of_string(names[property]))) {
+        property++;
+    }
+    const bool is_time = property == CLIENT_AGE || property == CLIENT_IDLE_TIME;
+    return *ret_is_excluded && is_time ? CLIENT_PROPERTY_COUNT : property;
+}
+
+/* Returns how many values follow the option, or 0 after an error. */
+static size_t read_filter_option(struct call *call, size_t option, struct client_filter *filter) {
+    bool is_excluded;
+    const enum client_property property = property_named(call->arguments[option], &is_excluded);
+    const bool has_value = option + 1 < call->count;
+    if (has_value && call_is(call, option, VIEW("skipme")) &&
+        (call_is(call, option + 1, VIEW("yes")) || call_is(call, option + 1, VIEW("no")))) {
+        filter->skips_asker = call_is(call, option + 1, VIEW("yes"));
+        return 1;
+    }
+    if (!has_value || property == CLIENT_PROPERTY_COUNT) {
+        call_syntax_error(call);
+        return 0;
+    }
+    struct client_criterion *condition = is_excluded ? &filter->excluded[property] : &filter->required[property];
+    struct client_criterion earlier = *condition;
+    *condition = (struct client_criterion){true, call->arguments[option + 1]};
+    if (property != CLIENT_ID) {
+        return check_value(call, property, option + 1, is_excluded) ? 1 : 0;
+    }
+    if (is_excluded && earlier.is_set) {
+        call_error(call, VIEW("ERR NOT-ID can be given only once; list all the IDs after it"));
+        return 0;
+    }
+    return read_ids(call, option + 1, &condition->value);
+}
+
+/* Of two options with the same name, the later one counts. */
+static bool read_filter(struct call *call, struct client_filter *filter) {
+    for (size_t option = 2; option < call->count;) {
+        const size_t values = read_filter_option(call, option, filter);
+        if (values == 0) {
+            return false;
+        }
+        option += 1 + values;
     }
     return true;
 }
@@ -155,16 +297,9 @@ static void finish_list(struct answer *answer) {
 
 static const struct server_kinds list_kind = SERVER_KINDS(finish_list);
 
-/* CLIENT LIST [TYPE type | ID id ...] */
 void run_client_list(struct call *call) {
     struct client_filter filter = {0};
-    bool by_id = call->count > 3 && call_is(call, 2, VIEW("id"));
-    bool by_type = call->count == 4 && call_is(call, 2, VIEW("type"));
-    if (call->count > 2 && !by_id && !by_type) {
-        call_syntax_error(call);
-        return;
-    }
-    if ((!by_id || read_ids(call, 3, call->count, &filter)) && (!by_type || read_type(call, 3, &filter))) {
+    if (read_filter(call, &filter)) {
         ask(call, THREAD_CLIENTS, &list_kind, &filter);
     }
 }
@@ -207,83 +342,15 @@ static void finish_kill_at(struct answer *answer) {
 static const struct server_kinds count_kind = SERVER_KINDS(finish_count);
 static const struct server_kinds kill_at_kind = SERVER_KINDS(finish_kill_at);
 
-static bool read_max_age(struct call *call, struct view text, struct client_filter *filter) {
-    int64_t seconds = 0;
-    if (!view_to_int64(text, &seconds)) {
-        call_error(call, VIEW("ERR maxage is not an integer or out of range"));
-        return false;
-    }
-    if (seconds <= 0) {
-        call_error(call, VIEW("ERR maxage should be greater than 0"));
-        return false;
-    }
-    filter->age_min_s = (uint64_t)seconds;
-    return true;
-}
-
-static bool read_kill_option(struct call *call, size_t option, struct client_filter *filter) {
-    struct view value = call->arguments[option + 1];
-    if (call_is(call, option, VIEW("id"))) {
-        int64_t id;
-        if (!view_to_int64(value, &id) || id <= 0) {
-            call_error(call, VIEW("ERR client-id should be greater than 0"));
-            return false;
-        }
-        return read_ids(call, option + 1, option + 2, filter);
-    }
-    if (call_is(call, option, VIEW("maxage"))) {
-        return read_max_age(call, value, filter);
-    }
-    if (call_is(call, option, VIEW("type"))) {
-        return read_type(call, option + 1, filter);
-    }
-    if (call_is(call, option, VIEW("skipme")) &&
-        (call_is(call, option + 1, VIEW("yes")) || call_is(call, option + 1, VIEW("no")))) {
-        filter->skips_asker = call_is(call, option + 1, VIEW("yes"));
-        return true;
-    }
-    if (call_is(call, option, VIEW("addr"))) {
-        filter->address = value;
-        filter->has_address = true;
-        return true;
-    }
-    if (call_is(call, option, VIEW("laddr"))) {
-        filter->local_address = value;
-        filter->has_local_address = true;
-        return true;
-    }
-    if (call_is(call, option, VIEW("user"))) {
-        struct user_line line;
-        if (!users_find(buffer_view(&call->front->users), value, &line)) {
-            CALL_ERROR_OF(call, VIEW("ERR No such user '"), value, VIEW("'"));
-            return false;
-        }
-        filter->user = value;
-        return true;
-    }
-    call_syntax_error(call);
-    return false;
-}
-
-/* CLIENT KILL address:port | (ID id | ADDR address:port | LADDR address:port | TYPE type | USER name | SKIPME
- * yes|no | MAXAGE seconds) ... */
+/* A single argument is an address. */
 void run_client_kill(struct call *call) {
-    struct client_filter filter = {.skips_asker = true};
+    struct client_filter filter = {.skips_asker = call->count > 3};
     if (call->count == 3) {
-        filter = (struct client_filter){.address = call->arguments[2], .has_address = true};
+        filter.required[CLIENT_ADDRESS] = (struct client_criterion){true, call->arguments[2]};
         ask(call, THREAD_KILL, &kill_at_kind, &filter);
-        return;
+    } else if (read_filter(call, &filter)) {
+        ask(call, THREAD_KILL, &count_kind, &filter);
     }
-    for (size_t i = 2; i < call->count; i += 2) {
-        if (i + 1 == call->count) {
-            call_syntax_error(call);
-            return;
-        }
-        if (!read_kill_option(call, i, &filter)) {
-            return;
-        }
-    }
-    ask(call, THREAD_KILL, &count_kind, &filter);
 }
 
 /* ---- CLIENT UNBLOCK ---- */

@@ -45,6 +45,7 @@ void run_client_id(struct call *call);
 void run_client_setname(struct call *call);
 void run_client_getname(struct call *call);
 void run_client_setinfo(struct call *call);
+void run_client_capa(struct call *call);
 void run_client_list(struct call *call);
 void run_client_kill(struct call *call);
 void run_client_reply(struct call *call);
@@ -69,6 +70,7 @@ void run_getex(struct call *call);
 void run_strlen(struct call *call);
 void run_mget(struct call *call);
 void run_mset(struct call *call);
+void run_msetex(struct call *call);
 void run_append(struct call *call);
 void run_incr(struct call *call);
 void run_decr(struct call *call);
@@ -80,6 +82,9 @@ void run_getrange(struct call *call); /* SUBSTR too */
 
 /* msetnx.c */
 void run_msetnx(struct call *call);
+/* Applies `set`, a PUT without key and value, to `count` pairs of arguments from `first` on. If the condition in its
+ * flags fails for one key, no key is written. The reply is 1 or 0. */
+void set_pairs(struct call *call, size_t first, size_t count, struct operation set, unsigned expiry_form);
 
 /* reads.c */
 void run_xread(struct call *call);

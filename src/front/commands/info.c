@@ -151,7 +151,9 @@ static void describe(const struct front *front, enum section section, enum redis
                                       "gramme_version:" GRAMME_VERSION "\r\n"));
         buffer_append_view(text, mode != REDIS_MODE_CLUSTER ? VIEW("redis_mode:standalone\r\n")
                                                             : VIEW("redis_mode:cluster\r\n"));
-        buffer_append_view(text, VIEW("arch_bits:64\r\n"));
+        buffer_append_view(text, VIEW("arch_bits:64\r\navailability_zone:"));
+        buffer_append_view(text, front_zone(front));
+        buffer_append_view(text, VIEW("\r\n"));
         break;
     case SECTION_CLIENTS:
         figures_list_clients(figures, &lines);

@@ -80,7 +80,8 @@ void run_auth(struct call *call) {
 static void hello_reply(struct call *call) {
     struct buffer *reply = call->reply;
     int protocol = call_protocol(call);
-    resp_write_map(reply, 7, protocol);
+    const struct view zone = front_zone(call->front);
+    resp_write_map(reply, zone.size > 0 ? 8 : 7, protocol);
     resp_write_text_field(reply, VIEW("server"), VIEW("redis"));
     resp_write_text_field(reply, VIEW("version"), VIEW(REDIS_VERSION));
     resp_write_bulk(reply, VIEW("proto"));
@@ -91,6 +92,9 @@ static void hello_reply(struct call *call) {
     resp_write_text_field(reply, VIEW("role"), VIEW("master"));
     resp_write_bulk(reply, VIEW("modules"));
     resp_write_array(reply, 0);
+    if (zone.size > 0) {
+        resp_write_text_field(reply, VIEW("availability_zone"), zone);
+    }
 }
 
 /* AUTH and SETNAME, in any order. */

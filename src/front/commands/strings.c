@@ -119,8 +119,8 @@ static bool take_comparison(const struct call *call, size_t *argument, struct co
     return true;
 }
 
-static bool read_set_options(const struct call *call, struct set_options *options) {
-    for (size_t i = 3; i < call->count; i++) {
+static bool read_set_options(const struct call *call, size_t first, struct set_options *options) {
+    for (size_t i = first; i < call->count; i++) {
         if (call_is(call, i, VIEW("nx")) && (options->flags & OPERATION_IF_PRESENT) == 0) {
             options->flags |= OPERATION_IF_ABSENT;
         } else if (call_is(call, i, VIEW("xx")) && (options->flags & OPERATION_IF_ABSENT) == 0) {
@@ -146,7 +146,7 @@ void run_set(struct call *call) {
         .value = call->arguments[2],
     };
     if (call->count > 3) {
-        if (!read_set_options(call, &options)) {
+        if (!read_set_options(call, 3, &options)) {
             call_syntax_error(call);
             return;
         }
@@ -486,5 +486,22 @@ void run_mset(struct call *call) {
         call_wrong_arity(call, call->command);
     } else if (!atomic_write_run(call, ATOMIC_MSET)) {
         call_scatter(call, &mset_kind, false);
+    }
+}
+
+void run_msetex(struct call *call) {
+    struct set_options options = {0};
+    struct operation set = {.kind = OPERATION_PUT};
+    int64_t count;
+    if (!view_to_int64(call->arguments[1], &count) || count < 1 || count > INT32_MAX) {
+        call_error(call, VIEW("ERR invalid numkeys value"));
+    } else if ((size_t)count > (call->count - 2) / 2) {
+        call_error(call, VIEW("ERR wrong number of key-value pairs"));
+    } else if (!read_set_options(call, 2 + 2 * (size_t)count, &options) ||
+               (options.flags & OPERATION_RETURN_OLD) != 0 || options.comparison.kind != COMPARE_NOTHING) {
+        call_syntax_error(call);
+    } else if (options.expiry == 0 || call_expiry(call, options.expiry, options.expiry_form, &set.expires_at_ms)) {
+        set.flags = OPERATION_PLAIN | options.flags;
+        set_pairs(call, 2, (size_t)count, set, options.expiry_form);
     }
 }

@@ -3,6 +3,9 @@
 
 #define COST_VALUES "O(N) for N bytes in all the values"
 
+/* The first argument gives the number of keys, and a value follows each key. */
+#define COUNTED_PAIRS(flags) {2, 0, 2, (flags), 1}
+
 #define CONDITIONAL                                                                                                    \
     "Reads the key and then writes it at the key's coordinator. During a failure or a network partition, two clients " \
     "can both act on the same old value, so `SETNX` is a safe lock only on a linearizable key."
@@ -83,6 +86,9 @@ static const struct command string_rows[] = {
     {"msetnx", run_msetnx, -3, COMMAND_JOINT | COMMAND_WRITE | COMMAND_DENYOOM, GROUP_STRING,
      ALL_PAIRS(KEY_OW | KEY_INSERT), "request_policy:multi_shard response_policy:agg_min", "1.0.1",
      "Sets several keys only if none of them exists", COST_KEYS, NOTE_ATOMIC, LEAF},
+    {"msetex", run_msetex, -4, COMMAND_JOINT | COMMAND_WRITE | COMMAND_DENYOOM | COMMAND_MOVABLE_KEYS, GROUP_STRING,
+     COUNTED_PAIRS(KEY_OW | KEY_UPDATE), "request_policy:multi_shard response_policy:all_succeeded", "8.4.0",
+     "Sets several keys with one TTL, optionally only if all or none of them exist", COST_KEYS, NOTE_ATOMIC, LEAF},
     {"lcs", run_lcs, -3, COMMAND_READONLY, GROUP_STRING, TWO_KEYS(KEY_RO | KEY_ACCESS), NULL, "7.0.0",
      "Finds the longest common subsequence of two values", "O(N*M/64) for values of N and M bytes",
      "The product of the two lengths can be at most 134,217,728.", LEAF},

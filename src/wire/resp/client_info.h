@@ -16,9 +16,9 @@ struct client_info {
     struct view address, local_address;
     int descriptor;
     struct view name, library_name, library_version;
-    struct view user;    /* empty until it has logged in */
-    struct view command; /* the latest */
-    struct view flags;
+    struct view user;                /* empty until it has logged in */
+    struct view command;             /* the latest */
+    struct view flags, capabilities; /* a letter for each */
     struct instant opened, last_input;
     uint8_t database, protocol;
     uint32_t channels, patterns, shard_channels;

@@ -8,7 +8,7 @@ import harness
 from harness import ReplyError
 
 ABC_DIGEST = "78af5f94892f3950"
-SETTINGS = {"shards": 2, "partitions": 16, "deadline-ms": 20000}
+SETTINGS = {"shards": 2, "partitions": 16, "deadline-ms": 20000, "keyspace": "strict: consistency linearizable"}
 
 
 def plain(reply):
@@ -178,6 +178,84 @@ def test_deleting_by_policy_limits_its_lookups(cluster):
             connection.command("XGROUP", "CREATE", "wide", group, 0, "MKSTREAM")
         assert alone(connection, "XDELEX", "wide", "DELREF", "IDS", 5000, *range(5000)) == [-1] * 5000
         assert "send fewer IDs" in alone(connection, "XDELEX", "wide", "DELREF", "IDS", 5001, *range(5001))
+
+
+def test_several_keys_with_one_ttl(cluster):
+    expect_everywhere(cluster, [
+        ("msetex 2 m1 a m2 b xx", 0), ("msetex 3 m1 x m2 b m1 a exat 99999999999 nx", 1), ("mget m1 m2", ["a", "b"]),
+        ("msetex 2 m3 c m2 c nx", 0), ("msetex 2 m1 c m3 c xx", 0), ("mget m1 m3", ["a", None]),
+        ("msetex 2 m2 d m3 d keepttl", 1), ("expiretime m2", 99999999999), ("ttl m3", -1),
+        ("msetex 1 m2 e xx", 1), ("ttl m2", -1), ("msetex 1 m2 f nx", 0), ("sadd m4 x", 1),
+        ("msetex 2 m4 g m2 g xx px 900000", 1), ("persist m4", 1), ("msetex 2 m1 h m2 h pxat 1", 1),
+        ("exists m1 m2", 0), ("msetex 0 m1 a", "-ERR invalid numkeys"),
+        ("msetex 2 m1 a m2", "-ERR wrong number of key-value"),
+        ("msetex 2 m1 a m2 b ex 0", "-ERR invalid expire"), ("msetex 1 m1 a get", "-ERR syntax"),
+        ("msetex 2 m1 a m2 b ex 1 keepttl", "-ERR syntax"), ("exists m1 m2", 0),
+        ("msetex 2 strict:m a m5 b ex 900", 1), ("persist strict:m", 1)])
+
+
+def test_new_bit_operators(cluster):
+    results = {"diff": "\x08\0\0", "diff1": "\x04cc", "andor": "c\0\0", "one": "\x0c\x01c"}
+    expect_everywhere(cluster, [
+        ("mset b1 k b2 gb b3 acc", "OK"), ("bitop diff out b1", "-ERR BITOP DIFF must"), ("bitop one out none", 0),
+        *[step for name, bits in results.items()
+          for step in ((f"bitop {name} out b1 b2 none b3", 3), ("get out", bits))]])
+
+
+def test_counting_sets_and_searching_polygons(cluster):
+    expect_everywhere(cluster, [
+        ("zadd c1 5 a 7 b", 2), ("sadd c2 a", 1), ("zunion 2 c1 c2 aggregate count withscores", ["b", "1", "a", "2"]),
+        ("zinterstore c3 2 c1 c2 weights 3 4 aggregate count", 1), ("zscore c3 a", "7"),
+        ("zscan c3 0 noscores", ["0", ["a"]]), ("sscan c2 0 noscores", "-ERR syntax"),
+        ("geoadd area 1 1 corner 3 2 middle 9 9 outside", 3),
+        ("geosearch area bypolygon 3 0 0 10 0 0 10 asc", ["middle", "corner"]),
+        ("geosearchstore inside area bypolygon 3 0 0 3 0 0 3", 1),
+        ("geosearch area bypolygon 4 0 0 3 0 0 3", "-ERR GEOSEARCH BYPOLYGON must"),
+        ("geosearch area frommember corner bypolygon 3 0 0 3 0 0 3", "-ERR syntax")])
+
+
+def test_trimming_by_policy(cluster):
+    def entries(*ids):
+        return [[f"{n}-0", ["f", "v"]] for n in ids]
+
+    expect_everywhere(cluster, [
+        ("xadd t acked maxlen 0 1 f v", "1-0"), ("xlen t", 0), *[(f"xadd t {n} f v", f"{n}-0") for n in range(2, 8)],
+        ("xgroup create t g 0", "OK"), ("xgroup create t h 6", "OK"), ("xtrim t maxlen 0 acked", 0),
+        ("xreadgroup group g c streams t >", [["t", entries(*range(2, 8))]]), ("xack t g 3 5 6 7", 4),
+        ("xadd t maxlen 6 acked 8 f v", "8-0"), ("xtrim t acked minid 6", 1), ("xtrim t maxlen 0 acked", 1),
+        ("xrange t - +", entries(2, 4, 7, 8)), ("xtrim t maxlen 3 keepref", 1), ("xtrim t maxlen 2 delref", 1),
+        ("xack t g 4", 0), ("xack t g 2", 1), ("xtrim t maxlen 0 acked delref", "-ERR syntax"),
+        ("xadd t idmp producer 1 * f v", "-ERR IDMP and IDMPAUTO are not supported")])
+
+
+def claimed(reply):
+    """The stream, id and earlier deliveries of each entry."""
+    return [(key, name, deliveries) for key, found in reply for name, _, _, deliveries in found]
+
+
+def test_reading_claims_idle_entries(cluster):
+    for place, run in enumerate((alone, in_multi, in_script, alone)):
+        first, second = (f"{'strict:' if place == 3 else ''}claim{place}{letter}" for letter in "ab")
+        read = ["XREADGROUP", "GROUP", "g", "alive", "CLAIM"]
+        streams = ["STREAMS", first, second, ">", ">"]
+        with cluster.nodes[place % 3].connect() as connection:
+            expect(connection, [(f"xgroup create {key} g 0 mkstream", "OK") for key in (first, second)])
+            expect(connection, [(f"xadd {second} 1 f v", "1-0"),
+                                (f"xread claim 1 streams {first} 0", "-ERR The CLAIM")])
+            assert claimed(run(connection, *read, 0, *streams)) == [(second, "1-0", 0)]
+            assert run(connection, *read, 10**9, *streams) is None
+            assert claimed(run(connection, *read, 0, *streams)) == [(second, "1-0", 1)]
+            if run is alone:  # the timeout is shorter than a turn of waiting, so only the claim's own timer helps
+                assert claimed(run(connection, *read, 100, "BLOCK", 1900, *streams)) == [(second, "1-0", 2)]
+
+
+def test_a_node_reports_its_zone(cluster):
+    node = cluster.nodes[1]
+    with node.connect() as connection:
+        assert alone(connection, "HELLO")[-2:] == ["availability_zone", node.zone]
+        assert alone(connection, "CONFIG", "GET", "availability-zone") == ["availability-zone", node.zone]
+        for run in (alone, in_script):
+            assert f"\navailability_zone:{node.zone}\r" in run(connection, "INFO", "server")
 
 
 def test_the_keys_of_a_slot(cluster):

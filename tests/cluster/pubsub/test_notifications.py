@@ -144,6 +144,21 @@ def test_deleting_by_policy_raises_xdel_only_for_a_removal(cluster, prefix):
 
 
 @with_prefix
+def test_msetex_and_trimming_by_policy_raise_their_events(cluster, prefix):
+    first, second = names(prefix, 2)
+    set_events(cluster.nodes[0], "EA")
+    with Subscriber(cluster.nodes[1].port) as subscriber:
+        run(cluster.nodes[0], ["MSETEX", 2, first, 1, second, 2, "EX", 100], ["MSETEX", 2, first, 1, second, 2, "NX"],
+            ["DEL", first], ["XADD", first, 1, "f", "v"], ["XGROUP", "CREATE", first, "g", 0],
+            ["XTRIM", first, "MAXLEN", 0, "ACKED"], ["XTRIM", first, "MAXLEN", 0, "DELREF"], ["EXPIRE", first, 100],
+            ["PERSIST", first], ["PERSIST", second])
+        subscriber.await_keys("persist", [first, second])
+        for key, expected in ((first, "set expire del xadd xgroup-create xtrim expire persist"),
+                              (second, "set expire persist")):
+            assert [event for event, name in subscriber.events() if name == key] == expected.split(), key
+
+
+@with_prefix
 def test_a_field_that_is_replaced_just_after_its_expiry(cluster, prefix):
     """Most of the writes come before the announcer's next tick. A field that is replaced in time raises nothing."""
     node = cluster.nodes[0]

@@ -16,6 +16,7 @@ get KEY; set KEY v; set KEY v GET; set KEY v NX GET; set KEY v XX KEEPTTL GET; s
 psetex KEY 100000 v; getset KEY v; getdel KEY; getex KEY; getex KEY PERSIST; strlen KEY; append KEY v
 incr KEY; decr KEY; incrby KEY 0; decrby KEY 0; incrbyfloat KEY 0; setrange KEY 0 v; getrange KEY 0 -1; substr KEY 0 -1
 mget OWN KEY; mset OWN v KEY v; msetnx NEW v KEY v; lcs KEY OWN; lcs OWN KEY IDX
+msetex 2 OWN v KEY v EX 100; msetex 1 KEY v XX KEEPTTL
 setbit KEY 44 1; getbit KEY 44; bitcount KEY; bitpos KEY 0 5; bitfield KEY GET i64 0; bitfield KEY SET i64 0 0
 bitfield KEY INCRBY i64 0 0; bitfield_ro KEY GET i64 0; bitop OR NEW KEY; bitop XOR NEW OWN KEY; bitop NOT KEY OWN
 del KEY; unlink KEY; exists KEY; touch KEY; type KEY; watch KEY; memory usage KEY
@@ -69,6 +70,7 @@ WITHOUT_KEYS = _split("""
 ping; echo v; quit; reset; hello 3; auth nobody v; select 1; readonly; readwrite; asking; time; wait 0 1; info all
 multi; exec; discard; unwatch; scan 0; keys *; randomkey; dbsize; flushall; flushdb; monitor
 client id; client setname v; client getname; client setinfo lib-name v; client list; client kill id 999999
+client capa redirect
 client pause 0; client unpause; client reply on; client info; client no-evict off; client no-touch off
 client tracking off; client trackinginfo; client getredir; client caching yes; client unblock 999999
 subscribe c; unsubscribe; psubscribe *; punsubscribe; ssubscribe c; sunsubscribe; publish c v; spublish c v

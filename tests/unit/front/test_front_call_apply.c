@@ -26,6 +26,14 @@ static void test_msetnx_of_one_key_needs_no_transaction(void **state) {
     ask(world, "MSETNX a 2", ":0\r\n");
 }
 
+static void test_msetex_has_one_reply_if_a_key_fails(void **state) {
+    struct world *world = *state;
+    refuse_key(world, "bad");
+    ask(world, "MSETEX 3 bad 1 a 2 bad 3 EX 9", REFUSAL);
+    ask(world, "MSETEX 2 a 1 bad 2 NX", REFUSAL);
+    ask(world, "EXISTS a", ":0\r\n");
+}
+
 static void test_a_refused_destination_leaves_the_source(void **state) {
     struct world *world = *state;
     ask(world, "SET string v", "+OK\r\n");
@@ -52,6 +60,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_msetnx_writes_all_keys_or_none, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_msetnx_of_one_key_needs_no_transaction, world_setup, world_teardown),
+        cmocka_unit_test_setup_teardown(test_msetex_has_one_reply_if_a_key_fails, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_a_refused_destination_leaves_the_source, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_bitop_replies_with_its_first_error, world_setup, world_teardown),
     };

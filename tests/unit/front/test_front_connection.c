@@ -79,6 +79,66 @@ static void test_client(void **state) {
     assert_true(view_has(list, "\r\n=") && view_has(list, "txt:id=1 ") && !view_has(list, "id=2 "));
 }
 
+/* `expected` has bit 0 for the first connection, and bit 1 for the second. */
+static void expect_listed(struct world *world, const char *filter, unsigned expected) {
+    world_send(world, "CLIENT LIST ");
+    world_send(world, filter);
+    world_send(world, "\r\n");
+    const struct view list = world_take(world);
+    if (list.data[0] != '$' || (view_has(list, "id=1 ") ? 1U : 0U) + (view_has(list, "id=2 ") ? 2U : 0U) != expected) {
+        fail_msg("%s lists %.*s", filter, (int)list.size, list.data);
+    }
+}
+
+static void test_client_filters(void **state) {
+    static const struct {
+        const char *filter;
+        unsigned listed;
+    } cases[] = {
+        {"NAME joe", 1},
+        {"not-name joe", 2},
+        {"LIB-NAME lib LIB-VER 1", 1},
+        {"LIB-NAME lib LIB-VER 2", 0},
+        {"NOT-LIB-VER 1", 2},
+        {"DB 3", 1},
+        {"NOT-DB 3", 2},
+        {"CAPA r", 1},
+        {"NOT-CAPA r", 2},
+        {"FLAGS N", 3},
+        {"FLAGS NP", 0},
+        {"IP 127.0.0.1", 3},
+        {"IP 127.0.0", 0},
+        {"IDLE 3", 2},
+        {"IDLE 4", 0},
+        {"MAXAGE 3", 3},
+        {"MAXAGE 4", 0},
+        {"SKIPME yes", 2},
+        {"ID 1 2 NOT-ID 7 1", 2},
+        {"ID 2 1 TYPE normal", 3},
+        {"NOT-TYPE replica", 3},
+        {"NOT-USER default", 0},
+        {"NOT-ADDR 127.0.0.1:5555", 0},
+        {"LADDR 127.0.0.1:6379", 3},
+    };
+    struct world *world = *state;
+    struct session *other = world_open(world);
+    ask(world, "CLIENT SETNAME joe", "+OK\r\n");
+    ask(world, "CLIENT SETINFO LIB-NAME lib", "+OK\r\n");
+    ask(world, "CLIENT SETINFO LIB-VER 1", "+OK\r\n");
+    ask(world, "CLIENT CAPA unknown REDIRECT", "+OK\r\n");
+    ask(world, "SELECT 3", "+OK\r\n");
+    world->now.ns += 3 * NS_PER_S;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        expect_listed(world, cases[i].filter, cases[i].listed);
+    }
+    ask(world, "CLIENT KILL DB 16", "-ERR DB number should be between 0 and 15\r\n");
+    ask(world, "CLIENT KILL NOT-IDLE 1", "-ERR syntax error\r\n");
+    ask(world, "CLIENT KILL FLAGS z", "-ERR Unknown flags found in the provided filter: z\r\n");
+    ask(world, "CLIENT KILL NOT-ID 2 NOT-ID 1", "-ERR NOT-ID can be given only once; list all the IDs after it\r\n");
+    ask(world, "CLIENT KILL NAME joe", ":0\r\n");
+    front_close(world->front, other);
+}
+
 static void test_subcommand_errors(void **state) {
     struct world *world = *state;
     ask(world, "CLIENT", "-ERR wrong number of arguments for 'client' command\r\n");
@@ -149,6 +209,7 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_small_talk, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_hello, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_client, world_setup, world_teardown),
+        cmocka_unit_test_setup_teardown(test_client_filters, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_subcommand_errors, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_unknown_commands, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_long_unknown_command, world_setup, world_teardown),

@@ -142,6 +142,8 @@ static void test_command_list_and_keys(void **state) {
     world_send(world, "COMMAND LIST FILTERBY ACLCAT string\r\n");
     assert_true(view_has(world_take(world), "$3\r\nget\r\n"));
     ask(world, "COMMAND GETKEYS MSET a 1 b 2", "*2\r\n$1\r\na\r\n$1\r\nb\r\n");
+    ask(world, "COMMAND GETKEYS MSETEX 2 a 1 b 2 EX 3", "*2\r\n$1\r\na\r\n$1\r\nb\r\n");
+    ask(world, "COMMAND GETKEYS MSETEX 2 a 1 b", "-ERR Invalid arguments specified for command\r\n");
     ask(world, "COMMAND GETKEYS GET a", "*1\r\n$1\r\na\r\n");
     ask(world, "COMMAND GETKEYS DEL a b c", "*3\r\n$1\r\na\r\n$1\r\nb\r\n$1\r\nc\r\n");
     ask(world, "COMMAND GETKEYS PING a", "-ERR The command has no key arguments\r\n");
