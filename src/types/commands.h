@@ -1,6 +1,7 @@
 /* The commands on collections. A file of handlers ends with a table that has one row for each of its commands.
  * The front takes a command's arity, keys and documentation from that row, and the key's coordinator finds the same row
- * by name and runs its handler. So a new command needs one handler and one row. */
+ * by name and runs its handler. So a new command needs one handler and one row, and its arguments in
+ * front/tables/syntax.c. */
 #ifndef GRAMME_TYPES_COMMANDS_H
 #define GRAMME_TYPES_COMMANDS_H
 

@@ -15,6 +15,10 @@ OF_COMMANDS = [
 OF_EXAMPLES = [
     Change(FROM_0_6, "OBJECT IDLETIME fails, because it ignored reads", r"^OBJECT \['idletime', ", old="^int$",
            new="^ERR OBJECT IDLETIME and FREQ are not supported"),
+    Change(FROM_0_6, "MSETEX and CLIENT CAPA are new", r"^(MSETEX |CLIENT \['capa')", old="^ERR unknown "),
+    Change(FROM_0_6, "HELLO has the node's zone", "^HELLO ",
+           check=lambda old, new: new == {**old, b"availability_zone": "bytes"}),
+    Change(FROM_0_6, "COMMAND DOCS describes the arguments", r"^COMMAND \['docs', ", new="b'arguments'"),
     Change(FROM_0_6, "a replica of a collection no longer ends with the field has-pages", "^GRAMME.EXPLAIN ",
            check=lambda old, new: old == [*new[:-1], [replica + ["bytes", "int"] for replica in new[-1]]]),
 ]

@@ -2,6 +2,7 @@
 #include "base/pattern.h"
 #include "front/access/categories.h"
 #include "front/commands/commands.h"
+#include "front/syntax.h"
 #include "wire/resp/text.h"
 
 /* ---- names of flags ---- */
@@ -103,12 +104,19 @@ static void write_key_specification(struct buffer *reply, const struct command_k
     write_pair(reply, VIEW("keystep"), keys->step);
 }
 
+static bool has_storedist(const struct command *command) {
+    return command->later_keys.counted_by == KEY_AFTER_STORE && command->group == GROUP_GEO;
+}
+
+static size_t count_key_specifications(const struct command *command) {
+    return (size_t)(command->keys.first != 0) + (command->later_keys.first != 0) + has_storedist(command);
+}
+
 /* One, or more where the first key is used otherwise than those behind it. */
 static void write_key_specifications(struct buffer *reply, const struct command *command, int protocol) {
     struct command_keys keys = command->keys;
     const struct command_keys *later = &command->later_keys;
-    const bool has_storedist = later->counted_by == KEY_AFTER_STORE && command->group == GROUP_GEO;
-    resp_write_array(reply, (keys.first != 0 ? 1U : 0U) + (later->first != 0 ? 1U : 0U) + (has_storedist ? 1U : 0U));
+    resp_write_array(reply, count_key_specifications(command));
     if (later->first != 0 && later->counted_by == 0) {
         keys.last = keys.first;
     }
@@ -118,7 +126,7 @@ static void write_key_specifications(struct buffer *reply, const struct command 
     if (later->first != 0) {
         write_key_specification(reply, later, VIEW("STORE"), protocol);
     }
-    if (has_storedist) {
+    if (has_storedist(command)) {
         write_key_specification(reply, later, VIEW("STOREDIST"), protocol);
     }
 }
@@ -202,13 +210,18 @@ void run_command_count(struct call *call) {
 /* ---- COMMAND DOCS ---- */
 
 static void write_documentation_head(struct buffer *reply, const struct command *command, size_t more, int protocol) {
+    const char *syntax = syntax_of(command);
     write_name(reply, command);
-    resp_write_map(reply, 3 + more + (command->cost == NULL ? 0 : 1), protocol);
+    resp_write_map(reply, 3 + more + (command->cost != NULL) + (syntax != NULL), protocol);
     resp_write_text_field(reply, VIEW("summary"), view_of_string(command->summary));
     resp_write_text_field(reply, VIEW("since"), view_of_string(command->since));
     resp_write_text_field(reply, VIEW("group"), view_of_string(group_names[command->group]));
     if (command->cost != NULL) {
         resp_write_text_field(reply, VIEW("complexity"), view_of_string(command->cost));
+    }
+    if (syntax != NULL) {
+        resp_write_bulk(reply, VIEW("arguments"));
+        syntax_write_arguments(reply, syntax, count_key_specifications(command), protocol);
     }
 }
 
