@@ -8,6 +8,7 @@ from moving import (
     FAR_FUTURE_MS,
     SHORT_DEADLINE,
     Importer,
+    Interceptor,
     Load,
     Redis,
     address,
@@ -79,13 +80,48 @@ def test_a_live_import_leaves_the_keys_of_other_applications_alone():
         assert ask(node, "GET", "later") == b"1"
 
 
+def test_a_live_import_takes_over_no_key_of_a_client():
+    for key in "reused", "changed":
+        with Redis() as redis, start_gramme() as cluster:
+            node = cluster.nodes[0]
+            ask(node, "SET", "equal", 1)
+            redis("MSET", "reused", 1, "changed", 1)
+            with Importer(redis.url, address(node), "--follow") as importer:
+                importer.wait_for(FOLLOWING)
+                redis("MSET", "equal", 1, "seen", 1)
+                importer.wait_until(lambda node=node: ask(node, "EXISTS", "seen"), "the writes arrive")
+                redis("DEL", "equal", "reused")
+                importer.wait_until(lambda node=node: not ask(node, "EXISTS", "reused"), "the deletion arrives")
+                ask(node, "SET", key, 2)
+                importer.process.send_signal(signal.SIGUSR1)
+                assert importer.process.wait(60) == 1 and f'The first is "{key}"' in importer.output()
+            assert ask(node, "MGET", "equal", key) == [b"1", b"2"]
+
+
+def test_an_import_of_a_file_keeps_a_key_that_a_client_creates_meanwhile():
+    with Redis() as redis, start_gramme() as cluster:
+        node = cluster.nodes[0]
+        redis("SET", "k", "file")
+        proxy = Interceptor(node, b"RPUSH")  # of the marker, which follows the search for collisions
+        with Importer(redis.save(), address(proxy)) as importer:
+            importer.wait_until(lambda: proxy.held, "the import begins")
+            ask(node, "SET", "k", "client")
+            proxy.hang_up()
+            assert importer.process.wait(60) == 1 and 'The first is "k"' in importer.output()
+        assert ask(node, "GET", "k") == b"client"
+
+
 def test_other_keys_of_the_source_do_not_delay_a_cut_over():
     with Redis() as redis, start_gramme() as cluster, Load(redis, 5, 200):
         node = cluster.nodes[0]
+        redis("SADD", "todo", "shop:member")
         with Importer(redis.url, address(node), "--follow", "--prefix", "shop:") as importer:
             importer.wait_for(FOLLOWING)
             redis("MSET", "shop:a", 1, "other", 1)
-            importer.cut_over()
+            importer.process.send_signal(signal.SIGUSR1)
+            importer.wait_until(lambda: "cut-over complete" in importer.output() or not (
+                redis("SMOVE", "todo", "done", "shop:member") or redis("SMOVE", "done", "todo", "shop:member")),
+                "the cut-over ends", 20)
         assert ask(node, "KEYS", "*") == [b"shop:a"]
 
 
@@ -142,6 +178,28 @@ def test_an_export_keeps_a_server_equal_across_restarts():
             wait_equal(exporter)
             assert "point the clients at the target" in exporter.cut_over()
         assert back("DBSIZE") == 0
+
+
+def test_an_export_passes_no_loss_of_data_on():
+    with Redis() as back, start_gramme(storage="memory") as cluster:
+        node = cluster.nodes[0]
+        words = back.url, address(node)
+        ask(node, "SET", "k", 1)
+        with Importer(*words, "--follow", "--replace", command="export") as exporter:
+            exporter.wait_for(FOLLOWING)
+            node.kill()
+            node.start()
+            assert exporter.process.wait(60) == 1 and "has restarted" in exporter.output()
+        assert "has restarted" in gramme("export", *words, code=1) and back("GET", "k") == b"1"
+        gramme("export", *words, "--replace")
+        assert back("DBSIZE") == 0
+
+
+def test_an_export_fails_if_the_target_evicts_keys():
+    with Redis("--maxmemory", "3mb", "--maxmemory-policy", "allkeys-lru") as back, start_gramme() as cluster:
+        for key in range(300):
+            ask(cluster.nodes[0], "SET", key, "x" * 15000)
+        assert "has evicted keys" in gramme("export", back.url, address(cluster.nodes[0]), code=1)
 
 
 def test_an_export_into_a_redis_cluster_stays_in_its_scope():

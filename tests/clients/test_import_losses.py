@@ -38,15 +38,18 @@ def test_a_continued_import_loses_no_write_of_a_client_without_consent():
 
 def test_a_library_of_another_application_is_replaced_only_with_consent():
     code = "#!lua name=tools\nredis.register_function('f', function() return %d end)"
-    with Redis() as source, start_gramme() as cluster:
+    with Redis() as source, start_gramme(**{"deadline-ms": 1000}) as cluster:
         node = cluster.nodes[0]
         source("FUNCTION", "LOAD", code % 1)
         ask(node, "FUNCTION", "LOAD", code % 2)
         assert 'the library "tools"' in gramme("import", source.save(), address(node), code=1)
         assert ask(node, "FCALL", "f", 0) == 2
-        ask(node, "DEL", "gramme:import-in-progress")
-        gramme("import", source.file, address(node), "--yes")
+        gramme("import", source.url, address(node), "--replace", "--prefix", "a", code=1)
+        with Importer(source.url, address(node), "--follow", "--yes") as follower:
+            follower.wait_for("now following")
         assert ask(node, "FCALL", "f", 0) == 1
+        source("FUNCTION", "FLUSH")
+        assert "deleting the library" in gramme("import", source.url, address(node))
 
 
 def test_an_export_names_the_tables_and_siblings_that_it_leaves_out():

@@ -59,7 +59,14 @@ static bool tracks_keys(const struct copier *copier) {
 }
 
 bool copier_is_foreign(const struct copier *copier, uint64_t database, struct view key) {
-    return tracks_keys(copier) && !own_keys_have(&copier->marker->own, database, key);
+    return tracks_keys(copier) && own_keys_state(&copier->marker->own, database, key) == OWN_KEY_UNKNOWN;
+}
+
+/* Whether the target can have the key only if someone else has written it. */
+static bool is_new(const struct batch *batch, struct view key) {
+    const struct copier *copier = batch->copier;
+    return tracks_keys(copier) ? own_keys_state(&copier->marker->own, batch->database, key) < OWN_KEY_WRITTEN
+                               : !copier->may_delete && batch->pass->mode == MODE_WRITE;
 }
 
 static void note_own(const struct batch *batch, const struct key_copy *copy) {
@@ -157,7 +164,7 @@ static const char *compare(struct batch *batch, const struct key_copy *source, s
 
 static bool is_own_value(struct batch *batch, const struct key_copy *source, struct key_copy *target) {
     struct copier *copier = batch->copier;
-    if (!own_keys_have(&copier->marker->own, batch->database, target->key)) {
+    if (own_keys_state(&copier->marker->own, batch->database, target->key) == OWN_KEY_UNKNOWN) {
         return false;
     }
     if (target->state == COPY_PAGED && source->state != COPY_ENCODED) { /* compare() has not read it */
@@ -167,17 +174,26 @@ static bool is_own_value(struct batch *batch, const struct key_copy *source, str
     return own_keys_have_value(&copier->marker->own, batch->database, target);
 }
 
+/* The marker of an older release does not tell which keys clients have added. */
+static bool may_be_of_client(const struct batch *batch, const struct key_copy *source) {
+    const struct copier *copier = batch->copier;
+    if (copier->doubts_own_keys || is_new(batch, source->key)) {
+        return true;
+    }
+    return tracks_keys(copier)
+               ? copier->target->writes_in_doubt == 0 &&
+                     own_keys_state(&copier->marker->own, batch->database, source->key) == OWN_KEY_WRITTEN
+               : source->state != COPY_ENCODED;
+}
+
 /* No client is meant to write to the target of an export, so its differences are only outdated copies. */
 static void admit_loss(struct batch *batch, const struct key_copy *source, struct key_copy *target) {
     struct copier *copier = batch->copier;
-    const bool is_foreign = copier_is_foreign(copier, batch->database, target->key);
-    if (copier->target->kind != REMOTE_GRAMME || (batch->pass->mode == MODE_WRITE && !is_foreign) ||
+    if (copier->target->kind != REMOTE_GRAMME || (batch->pass->mode == MODE_WRITE && !is_new(batch, source->key)) ||
         is_own_value(batch, source, target)) {
         return;
     }
-    /* The marker of an older release does not tell which keys clients have added. */
-    copier->losses.need_consent =
-        is_foreign || copier->doubts_own_keys || (copier->marker->owns_all && source->state != COPY_ENCODED);
+    copier->losses.need_consent = may_be_of_client(batch, source);
     (void)losses_admit(&copier->losses, copier->job, source->state == COPY_ENCODED ? LOSS_OVERWRITE : LOSS_DELETION,
                        "%s in database %" PRIu64, quote(target->key).text, batch->database);
 }
@@ -198,7 +214,9 @@ static void keep_different(struct batch *batch) {
         const char *found = compare(batch, source, target);
         if (found == NULL) {
             target->state = target->state == COPY_PAGED ? COPY_ENCODED : target->state;
-            note_own(batch, target);
+            if (!is_new(batch, target->key)) { /* a client's key stays its own, even if it is equal */
+                note_own(batch, target);
+            }
             continue;
         }
         if (batch->pass->mode == MODE_COMPARE) {
@@ -219,7 +237,7 @@ static bool has_collision(struct batch *batch) {
     size_t count = 0;
     words[count++] = VIEW("EXISTS");
     for (size_t i = 0; i < batch->count; i++) {
-        if (copier_is_foreign(batch->copier, batch->database, batch->copies[i]->key)) {
+        if (is_new(batch, batch->copies[i]->key)) {
             words[count++] = batch->copies[i]->key;
         }
     }

@@ -32,14 +32,14 @@ struct copier {
     struct losses losses;
     struct marker *marker; /* NULL unless the job writes */
     bool may_delete;       /* keys that the source lacks */
-    bool doubts_own_keys;  /* clients may have changed them during an interruption */
+    bool may_replace_libraries;
+    bool doubts_own_keys; /* clients may have changed them during an interruption */
     uint64_t skipped_users;
     uint64_t expiry_tolerance_ms;       /* for a source that reports only relative TTLs */
     uint64_t named[COPIER_NAMED_SLOTS]; /* hashes of recent messages, so that later passes do not repeat them */
 };
 
-/* Whether the key is one that the job has not written. Such a key is never deleted, and only overwritten with consent.
- */
+/* Whether the job has no record of the key, and therefore never deletes it. */
 bool copier_is_foreign(const struct copier *copier, uint64_t database, struct view key);
 /* A key that cannot be stored is named, ends as COPY_UNSUPPORTED, and is deleted from the target so that no old or
  * partial value stays. Returns job_ok(). */

@@ -10,10 +10,10 @@ struct libraries {
     struct view *codes; /* by the place of the name */
 };
 
-bool libraries_fetch(struct remote *remote, struct buffer *list) {
+static bool fetch(struct remote *remote, struct buffer *list, bool warns) {
     const struct resp_reply *reply =
         remote_ask(remote, NULL, 0, WORDS(VIEW("FUNCTION"), VIEW("LIST"), VIEW("WITHCODE")));
-    if (reply_has_code(reply, "NOPERM")) {
+    if (warns && reply_has_code(reply, "NOPERM")) {
         job_print(remote->job, "warning: the user may not run FUNCTION LIST on %s, so its functions are ignored",
                   remote->nodes->address.text);
     }
@@ -21,6 +21,10 @@ bool libraries_fetch(struct remote *remote, struct buffer *list) {
         write_sized(list, reply_field(&reply->items[i], "library_code")->text);
     }
     return reply->kind == RESP_REPLY_ARRAY;
+}
+
+bool libraries_fetch(struct remote *remote, struct buffer *list) {
+    return fetch(remote, list, true);
 }
 
 /* Leaves out the libraries that Gramme cannot have, and names them unless `pass` is NULL. */
@@ -48,19 +52,30 @@ static struct view code_of(const struct libraries *libraries, struct view name) 
     return libraries->codes != NULL && place < libraries->names.count ? libraries->codes[place] : VIEW("");
 }
 
+/* The marker records a library as a key of a database that no server has. */
+#define LIBRARY_DATABASE UINT64_MAX
+
+static struct key_copy copy_of(struct view name, struct view code) {
+    return (struct key_copy){.key = name, .state = COPY_ENCODED, .summary = {.digest = hash128(code)}};
+}
+
+static bool has_loaded(const struct copier *copier, struct view name, struct view code) {
+    const struct key_copy copy = copy_of(name, code);
+    return own_keys_have_value(&copier->marker->own, LIBRARY_DATABASE, &copy);
+}
+
 /* Old versions go before any new one is loaded, because a function may have moved between two libraries. */
-static void delete_outdated(struct copier *copier, const struct libraries *source, const struct libraries *previous,
-                            const struct libraries *target) {
+static void delete_outdated(struct copier *copier, const struct libraries *source, const struct libraries *target) {
     for (uint32_t i = 0; i < target->names.count && job_ok(copier->job); i++) {
         const struct view name = target->names.names[i];
         const struct view code = code_of(source, name);
-        if (code.size > 0 ? view_equal(code, code_of(target, name)) : code_of(previous, name).size == 0) {
+        const bool is_own = has_loaded(copier, name, code_of(target, name));
+        if (code.size > 0 ? view_equal(code, code_of(target, name)) : !is_own) {
             continue;
         }
         char shown[sizeof(struct quoted) + 16];
         (void)snprintf(shown, sizeof(shown), "the library %s", quote(name).text);
-        if (!view_equal(code_of(previous, name), code_of(target, name)) &&
-            !losses_ask(&copier->losses, copier->job, shown)) {
+        if (!is_own && !copier->may_replace_libraries && !losses_ask(&copier->losses, copier->job, shown)) {
             return;
         }
         job_print(copier->job, "%s %s", code.size > 0 ? "replacing" : "deleting", shown);
@@ -85,6 +100,9 @@ static void copy_library(struct copier *copier, struct pass *pass, struct view n
         pass->different++;
         return;
     }
+    const struct key_copy copy = copy_of(name, code);
+    own_keys_note(&copier->marker->own, LIBRARY_DATABASE, &copy);
+    (void)marker_save_keys(copier->marker);
     const struct resp_reply *reply = load(copier, code);
     if (reply_has_code(reply, "ERR")) {
         copier_skip(copier, pass, "the library %s: %s answered %s", quote(name).text, copier->job->target_name,
@@ -99,20 +117,19 @@ static void copy_library(struct copier *copier, struct pass *pass, struct view n
     }
 }
 
-void libraries_copy(struct copier *copier, struct pass *pass, struct view list, struct view previous) {
+void libraries_copy(struct copier *copier, struct pass *pass, struct view list) {
     struct arena arena = {0};
     struct buffer present = {0};
     const struct libraries source = parse(copier, pass, list, &arena);
-    const struct libraries earlier = parse(copier, NULL, previous, &arena);
     if (pass->mode == MODE_CHECK && list.size > FUNCTION_TABLE_BYTES_MAX) {
         copier_skip(copier, pass, "all libraries: together they exceed 4 MiB");
     }
-    if (pass->mode != MODE_CHECK && list.size + previous.size > 0) {
-        (void)libraries_fetch(copier->target, &present);
+    if (pass->mode != MODE_CHECK && (list.size > 0 || copier->marker != NULL)) {
+        (void)fetch(copier->target, &present, list.size > 0);
     }
     const struct libraries target = parse(copier, NULL, buffer_view(&present), &arena);
     if (pass->mode == MODE_REPAIR || pass->mode == MODE_WRITE) {
-        delete_outdated(copier, &source, &earlier, &target);
+        delete_outdated(copier, &source, &target);
     }
     for (uint32_t i = 0; i < source.names.count && pass->mode != MODE_CHECK && job_ok(copier->job); i++) {
         const struct view name = source.names.names[i];

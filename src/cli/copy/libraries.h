@@ -6,9 +6,8 @@
 
 /* Appends a server's list. Returns false if the server has no functions, or does not show them. */
 bool libraries_fetch(struct remote *remote, struct buffer *list);
-/* Does with the libraries in `list` what the pass does with keys. Those that are only in `previous`, the source's list
- * at the last call, are deleted. The target's other libraries stay, because an application may have loaded them. For
- * that reason, one with other code is only replaced with consent (losses.h). */
-void libraries_copy(struct copier *copier, struct pass *pass, struct view list, struct view previous);
+/* Does with the libraries in `list` what the pass does with keys. One that the job has not loaded itself is never
+ * deleted, and only replaced with consent (losses.h), because an application may depend on it. */
+void libraries_copy(struct copier *copier, struct pass *pass, struct view list);
 
 #endif

@@ -9,7 +9,7 @@
 enum { NAMED_MAX = 1000 };
 
 bool losses_ask(struct losses *losses, struct job *job, const char *name) {
-    if (!job_ok(job) || losses->are_wanted || losses->has_consent) {
+    if (!job_ok(job) || losses->has_consent) {
         return job_ok(job);
     }
     job_notify(job,
@@ -27,7 +27,7 @@ bool losses_admit(struct losses *losses, struct job *job, enum loss_kind kind, c
     va_start(arguments, name_format);
     (void)vsnprintf(name, sizeof(name), name_format, arguments);
     va_end(arguments);
-    if (!job_ok(job) || (losses->need_consent && !losses_ask(losses, job, name))) {
+    if (!job_ok(job) || (losses->need_consent && !losses->are_wanted && !losses_ask(losses, job, name))) {
         return false;
     }
     const char *verb = kind == LOSS_DELETION ? "deleting" : "overwriting";

@@ -3,8 +3,8 @@
 #include "base/codec.h"
 
 enum { KEYS_PER_SLAB = 4096, CHUNK_BYTES = 64 * 1024 };
-/* Each hash of a value has the bit VALUE_HASH_MIN, which the other constants lack. */
-enum : uint32_t { VALUE_DELETED = 0, VALUE_DELETED_LONG_AGO = 1, VALUE_HASH_MIN = 2, VALUE_PARTIAL = 4 };
+/* Each hash of a value has the bit VALUE_HASH_MIN, which the other constants lack. Its lowest bit is MAY_DRIFT. */
+enum : uint32_t { VALUE_DELETED = 0, VALUE_DELETED_LONG_AGO = 1, VALUE_HASH_MIN = 2, VALUE_PARTIAL = 4, MAY_DRIFT = 1 };
 
 struct own_key {
     struct map_node node;
@@ -32,17 +32,22 @@ static struct own_key *find(const struct own_keys *own, uint64_t name) {
 static uint32_t hash_of_value(const struct key_copy *copy) {
     const uint64_t words[] = {htole64(copy->summary.digest.low), htole64(copy->summary.digest.high),
                               htole64(copy->summary.kind), htole64(copy->expires_at_ms)};
-    return (uint32_t)hash64(view_of(words, sizeof(words)), 0) | VALUE_HASH_MIN;
+    return ((uint32_t)hash64(view_of(words, sizeof(words)), 0) | VALUE_HASH_MIN) & ~MAY_DRIFT;
 }
 
-bool own_keys_have(const struct own_keys *own, uint64_t database, struct view key) {
-    return find(own, hash64(key, database)) != NULL;
+enum own_key_state own_keys_state(const struct own_keys *own, uint64_t database, struct view name) {
+    const struct own_key *key = find(own, hash64(name, database));
+    return key == NULL                     ? OWN_KEY_UNKNOWN
+           : key->value < VALUE_HASH_MIN   ? OWN_KEY_DELETED
+           : (key->value & MAY_DRIFT) != 0 ? OWN_KEY_DRIFTING
+                                           : OWN_KEY_WRITTEN;
 }
 
 bool own_keys_have_value(const struct own_keys *own, uint64_t database, const struct key_copy *copy) {
     const struct own_key *key = find(own, hash64(copy->key, database));
+    const uint32_t hash = hash_of_value(copy);
     return key != NULL &&
-           (key->value == VALUE_PARTIAL || key->value == hash_of_value(copy) || key->previous == hash_of_value(copy));
+           (key->value == VALUE_PARTIAL || (key->value & ~MAY_DRIFT) == hash || (key->previous & ~MAY_DRIFT) == hash);
 }
 
 static struct own_key *set(struct own_keys *own, uint64_t name, uint32_t value, uint32_t previous) {
@@ -69,7 +74,8 @@ void own_keys_note(struct own_keys *own, uint64_t database, const struct key_cop
     const uint64_t name = hash64(copy->key, database);
     const struct own_key *known = find(own, name);
     const uint32_t before = known != NULL && known->value >= VALUE_HASH_MIN ? known->value : VALUE_DELETED;
-    const uint32_t value = copy->state == COPY_ENCODED ? hash_of_value(copy) : VALUE_DELETED;
+    const uint32_t drift = copy->summary.has_field_ttls ? MAY_DRIFT : 0;
+    const uint32_t value = copy->state == COPY_ENCODED ? hash_of_value(copy) | drift : VALUE_DELETED;
     if (value != before) {
         write_record(&own->unsaved, set(own, name, value, before));
     }
@@ -77,6 +83,13 @@ void own_keys_note(struct own_keys *own, uint64_t database, const struct key_cop
 
 void own_keys_note_partial(struct own_keys *own, uint64_t database, struct view key) {
     write_record(&own->unsaved, set(own, hash64(key, database), VALUE_PARTIAL, VALUE_DELETED));
+}
+
+void own_keys_note_replay(struct own_keys *own, uint64_t database, struct view name) {
+    struct own_key *key = find(own, hash64(name, database));
+    if (key != NULL && key->value >= VALUE_HASH_MIN) {
+        key->value |= MAY_DRIFT;
+    }
 }
 
 void own_keys_load(struct own_keys *own, struct view records) {

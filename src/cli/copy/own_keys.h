@@ -22,13 +22,21 @@ struct own_keys {
 void own_keys_init(struct own_keys *own);
 void own_keys_release(struct own_keys *own);
 
-bool own_keys_have(const struct own_keys *own, uint64_t database, struct view key);
+enum own_key_state {
+    OWN_KEY_UNKNOWN,
+    OWN_KEY_DELETED,
+    OWN_KEY_WRITTEN,
+    OWN_KEY_DRIFTING, /* it may have another value by now, through a replayed command or a field that has expired */
+};
+
+enum own_key_state own_keys_state(const struct own_keys *own, uint64_t database, struct view name);
 /* Whether the import has written that value, with that TTL. The copy needs its summary. */
 bool own_keys_have_value(const struct own_keys *own, uint64_t database, const struct key_copy *copy);
 /* The key is about to become equal to the copy. Adds a record to `unsaved` if that is a change. */
 void own_keys_note(struct own_keys *own, uint64_t database, const struct key_copy *copy);
 /* The key is about to be written in parts. Any value counts as the import's until the next own_keys_note(). */
 void own_keys_note_partial(struct own_keys *own, uint64_t database, struct view key);
+void own_keys_note_replay(struct own_keys *own, uint64_t database, struct view name);
 /* Takes records that were saved earlier, in their order. */
 void own_keys_load(struct own_keys *own, struct view records);
 /* Passes the records of all keys to `take`, in chunks. It forgets the keys that were already deleted at the last call.

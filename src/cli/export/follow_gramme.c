@@ -25,6 +25,7 @@ struct gramme_follower {
     uint32_t next_database; /* to look at */
     int64_t applied_at_ms;
     int64_t libraries_at_ms;
+    bool has_evicted; /* the target */
 };
 
 static bool goes_on(struct gramme_follower *follower) {
@@ -44,15 +45,23 @@ static bool mark_page(void *self, uint32_t database, const struct view *keys, si
     return goes_on(follower);
 }
 
+/* Returns true if the database has keys, and was not watched before. */
+static bool start_to_watch(struct server_import *server, uint32_t database) {
+    if (server->import->scope.source.has_database || (server->unwatched_databases >> database & 1) == 0 ||
+        remote_ask(&server->source, NULL, database, WORDS(VIEW("DBSIZE")))->integer == 0) {
+        return false;
+    }
+    server->unwatched_databases &= ~(1U << database);
+    return true;
+}
+
 static void look_at_next_database(struct gramme_follower *follower) {
     struct server_import *server = follower->server;
     struct key_selection filter = server->import->scope.source;
     const uint32_t database = follower->next_database++ % DATABASE_COUNT;
-    if (filter.has_database || (server->used_databases >> database & 1) != 0 ||
-        remote_ask(&server->source, NULL, database, WORDS(VIEW("DBSIZE")))->integer == 0) {
+    if (!start_to_watch(server, database)) {
         return;
     }
-    server->used_databases |= 1U << database;
     filter.has_database = true;
     filter.database = database;
     (void)key_scan(&server->source, filter, mark_page, follower);
@@ -108,6 +117,9 @@ static void attach(void *self) {
         }
     } while (!invalidations_catch_up(&follower->feed) && job_retry(follower->job, &retry, server->source.problem));
     changes_clear(&follower->changes);
+    for (uint32_t database = 0; database < DATABASE_COUNT; database++) {
+        (void)start_to_watch(server, database);
+    }
     follower->target_generation = server->import->target.generation;
 }
 
@@ -143,6 +155,7 @@ static bool await_reports(void *self) {
         look_at_next_database(follower);
     }
     follower->libraries_at_ms = 0;
+    follower->has_evicted = server_export_has_evicted(follower->server);
     return goes_on(follower);
 }
 
@@ -152,7 +165,7 @@ static struct source_status status(void *self) {
     return (struct source_status){.writes = follower->writes,
                                   .waiting = changes_waiting(&follower->changes),
                                   .gap = follower->changes.gap,
-                                  .saw_fault = follower->updates.skipped > 0};
+                                  .saw_fault = follower->updates.skipped > 0 || follower->has_evicted};
 }
 
 void follow_gramme_until_cut_over(struct server_import *server) {
@@ -169,7 +182,7 @@ void follow_gramme_until_cut_over(struct server_import *server) {
                                        .feed = {.server = server}};
     changes_init(&follower.changes, CHANGES_BYTES_MAX);
     server->changes = &follower.changes;
-    server->used_databases = 1U << server->import->scope.target.database;
+    server->unwatched_databases = ~(1U << server->import->scope.target.database);
     server->after_page = after_page;
     server->self = &follower;
     follower_run(&follower.states);

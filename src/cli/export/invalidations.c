@@ -41,7 +41,7 @@ static void take_keys(struct invalidations *feed, const struct resp_reply *keys)
         server->changes->gap = "Gramme was flushed, or a node has failed, returned or fallen behind";
     }
     for (uint32_t database = 0; database < DATABASE_COUNT; database++) {
-        for (size_t i = 0; i < keys->count && (server->used_databases >> database & 1) != 0; i++) {
+        for (size_t i = 0; i < keys->count && (server->unwatched_databases >> database & 1) == 0; i++) {
             if (key_selection_has(&server->import->scope.target, database, keys->items[i].text)) {
                 changes_mark(server->changes, database, keys->items[i].text);
             }

@@ -5,7 +5,8 @@
 #define CHANGE_NO_KEY "ping multi exec publish spublish replconf script"
 #define CHANGE_FIRST_KEY                                                                                               \
     "set incr incrby decr decrby setex psetex setnx getset append setrange setbit bitfield pfadd expire pexpire "      \
-    "expireat restore restore-asking hexpire hpexpire hexpireat hgetex"
+    "expireat restore restore-asking hexpire hpexpire hexpireat hgetex pfmerge sunionstore sinterstore sdiffstore "    \
+    "zunionstore zinterstore zdiffstore zrangestore geosearchstore"
 /* These have the same effect in Gramme whenever they run. Redis replicates SPOP, XADD * and the like as one of them. */
 #define REPLAYABLE                                                                                                     \
     "lpush rpush lpop rpop hset hmset hsetnx hdel hgetdel sadd srem zadd zincrby zrem xadd xack xclaim xdel xtrim "    \
@@ -69,10 +70,26 @@ static void note_field_write(struct changes *changes, uint64_t database, struct 
     }
 }
 
+static void note_msetex(struct changes *changes, uint64_t database, const struct logged_command *command) {
+    uint64_t keys_left = text_number(command->words[1]);
+    for (size_t i = 2; i < command->count && keys_left > 0; i += 2, keys_left--) {
+        mark_key(changes, database, command->words[i]);
+    }
+}
+
+/* Gramme has a limit for ACKED, and lacks IDMP. A field that looks like such an option can only cause a copy. */
+static bool cannot_replay_on_stream(const struct logged_command *command) {
+    bool has_option = false;
+    for (size_t i = 2; i < command->count && text_is_among(command->words[0], "xadd xtrim"); i++) {
+        has_option |= text_is_among(command->words[i], "acked idmp idmpauto");
+    }
+    return has_option;
+}
+
 static void note_write(struct changes *changes, uint64_t database, struct logged_command command) {
     const struct view *words = command.words;
     bool has_two = command.count > 2;
-    if (text_is_among(words[0], CHANGE_FIRST_KEY)) {
+    if (text_is_among(words[0], CHANGE_FIRST_KEY) || cannot_replay_on_stream(&command)) {
         mark_key(changes, database, words[1]);
     } else if (text_is_among(words[0], REPLAYABLE)) {
         log_command(changes, database, words[1], &command);
@@ -91,6 +108,13 @@ static void note_write(struct changes *changes, uint64_t database, struct logged
     } else if (has_two && text_is_among(words[0], "move")) {
         mark_key(changes, database, words[1]);
         mark_key(changes, text_number(words[2]), words[1]);
+    } else if (has_two && text_is_among(words[0], "smove")) {
+        mark_key(changes, database, words[1]);
+        mark_key(changes, database, words[2]);
+    } else if (has_two && text_is_among(words[0], "bitop")) {
+        mark_key(changes, database, words[2]);
+    } else if (text_is_among(words[0], "msetex")) {
+        note_msetex(changes, database, &command);
     } else {
         mark_arguments(changes, database, &command, text_is_among(words[0], "mset msetnx") ? 2 : 1);
     }

@@ -71,6 +71,8 @@ static bool apply_batch(struct redis_follower *follower, uint32_t database, size
         batch[i] = changes_take(&follower->changes, database, &arena);
         if (batch[i].is_dirty) {
             dirty[dirty_count++] = batch[i].key;
+        } else {
+            own_keys_note_replay(&follower->import->marker.own, database, batch[i].key);
         }
     }
     if (dirty_count < count) {

@@ -119,7 +119,7 @@ static bool run_pass(void *self) {
         job_fail(job, "%s changed during the import", state->file.window.path);
     }
     flush(state);
-    libraries_copy(&state->import->copier, &state->import->pass, buffer_view(&state->libraries), VIEW(""));
+    libraries_copy(&state->import->copier, &state->import->pass, buffer_view(&state->libraries));
     buffer_clear(&state->libraries);
     arena_release(&scratch);
     state->import->copier.doubts_own_keys = false;

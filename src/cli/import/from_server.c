@@ -58,6 +58,21 @@ bool server_import_open(struct server_import *server, const struct address *addr
     return job_ok(&import->job) && ((import->resumes && !import->replaces) || source_history_start(server));
 }
 
+static uint64_t count_evictions(struct remote *redis) {
+    uint64_t count = 0;
+    for (struct remote_node *node = redis->nodes; node != NULL; node = node->next) {
+        if (node->is_shard) {
+            count +=
+                text_number(reply_info(remote_ask(redis, node, 0, WORDS(VIEW("INFO"), VIEW("stats"))), "evicted_keys"));
+        }
+    }
+    return count;
+}
+
+bool server_export_has_evicted(struct server_import *server) {
+    return count_evictions(&server->import->target) != server->evictions_before;
+}
+
 /* An export makes all of its scope equal to Gramme, so it keeps no record of the keys that it has written. */
 bool server_export_open(struct server_import *server, const struct address *address, const struct client_login *login) {
     struct import *import = server->import;
@@ -76,6 +91,10 @@ bool server_export_open(struct server_import *server, const struct address *addr
         return false;
     }
     marker_own_all(&import->marker);
+    if (import->replaces) {
+        buffer_clear(&import->marker.history);
+    }
+    server->evictions_before = count_evictions(&import->target);
     return !import_may_collide(import) ||
            job_fail(&import->job,
                     "%s already has keys%s, so nothing was exported. With --replace, the export overwrites them, and "
@@ -107,7 +126,10 @@ static void copy_batch(struct server_import *server, struct pass *pass, uint32_t
         transcode_copies(&server->source, &server->import->target, pipeline.database, copies, count, &pipeline.arena);
     }
     server_import_check_batch(server);
-    copier_run(&server->import->copier, pass, database, copies, count);
+    /* After a gap, Gramme may have restarted without its keys. The pass that follows checks that first. */
+    if (server->source.kind != REMOTE_GRAMME || changes == NULL || changes->gap == NULL) {
+        copier_run(&server->import->copier, pass, database, copies, count);
+    }
     for (size_t i = 0; replays && i < count; i++) {
         if (copies[i].state == COPY_ENCODED) {
             changes_end_copy(changes, database, copies[i].key, copies[i].position, copies[i].expires_at_ms);
@@ -122,7 +144,6 @@ static void copy_batch(struct server_import *server, struct pass *pass, uint32_t
 bool server_import_keys(struct server_import *server, struct pass *pass, uint32_t database, const struct view *keys,
                         size_t count) {
     struct key_copy *copies = fetch_sizes(&server->source, source_database(server, database), keys, count);
-    server->used_databases |= database < DATABASE_COUNT ? 1U << database : 0;
     for (size_t done = 0; done < count && job_ok(&server->import->job);) {
         size_t batch = fetch_batch_count(copies + done, count - done);
         copy_batch(server, pass, database, copies + done, batch);
@@ -139,7 +160,9 @@ static bool take_page(struct server_import *server, uint32_t database, const str
 
 static bool take_source_page(void *self, uint32_t database, const struct view *keys, size_t count) {
     struct server_import *server = self;
-    return take_page(server, (uint32_t)key_scope_target_database(&server->import->scope, database), keys, count);
+    const uint32_t target = (uint32_t)key_scope_target_database(&server->import->scope, database);
+    return (target < DATABASE_COUNT && (server->unwatched_databases >> target & 1) != 0) ||
+           take_page(server, target, keys, count);
 }
 
 /* A Redis Cluster has only database 0, and other servers may have fewer than Gramme. */
@@ -223,7 +246,7 @@ static bool take_target_page(void *self, uint32_t database, const struct view *k
 void server_import_libraries(struct server_import *server, struct pass *pass) {
     struct buffer list = {0};
     if (libraries_fetch(&server->source, &list) && source_history_check(server)) {
-        libraries_copy(&server->import->copier, pass, buffer_view(&list), buffer_view(&server->libraries));
+        libraries_copy(&server->import->copier, pass, buffer_view(&list));
         buffer_swap(&list, &server->libraries);
     }
     buffer_release(&list);
@@ -244,6 +267,11 @@ bool server_import_pass(void *self) {
                              (!compares || key_scan(&import->target, import->scope.target, take_target_page, server)) &&
                              source_history_check(server);
     import->copier.doubts_own_keys &= !is_complete;
+    if (is_complete && import->goal == GOAL_COPY && server->source.kind == REMOTE_GRAMME &&
+        server_export_has_evicted(server)) {
+        return job_fail(&import->job, "the target has evicted keys during the export. Raise its maxmemory, and run the "
+                                      "export again");
+    }
     return is_complete;
 }
 

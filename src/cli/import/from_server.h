@@ -12,7 +12,8 @@ struct server_import {
     struct changes *changes;                 /* NULL unless the source is followed */
     uint64_t checked_generation;             /* of the source, when its history was last checked */
     struct stream_position checked_position; /* likewise, of a single server; Gramme has no later write */
-    uint32_t used_databases;                 /* a bit for each one from which keys were read */
+    uint32_t unwatched_databases; /* a bit for each one whose changes are not collected, so a pass leaves it out */
+    uint64_t evictions_before;    /* in the target of an export */
     /* May be NULL. Called after each page of a pass, which ends early if it returns false. */
     bool (*after_page)(void *self);
     void *self;
@@ -22,6 +23,7 @@ struct server_import {
 bool server_import_open(struct server_import *server, const struct address *address, const struct client_login *login);
 /* The same with Gramme at `address` as the source. `login` is for the target. */
 bool server_export_open(struct server_import *server, const struct address *address, const struct client_login *login);
+bool server_export_has_evicted(struct server_import *server);
 void server_import_close(struct server_import *server);
 void server_import_libraries(struct server_import *server, struct pass *pass);
 bool server_import_keys(struct server_import *server, struct pass *pass, uint32_t database, const struct view *keys,

@@ -53,6 +53,7 @@ bool import_begin(struct import *import, const char *marker_key, const char *sou
     marker_init(&import->marker, target, marker_key, view_of_string(source_name), &import->scope);
     import->copier.marker = &import->marker;
     import->copier.may_delete = true;
+    import->copier.may_replace_libraries = import->replaces && !key_scope_is_limited(&import->scope);
     import->resumes = marker_load(&import->marker);
     import->target_had_keys = import->resumes || !key_scan(target, import->scope.target, stop_at_first_key, NULL);
     if (import->replaces) {

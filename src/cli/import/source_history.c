@@ -3,6 +3,7 @@
 #include "cli/copy/fetch.h"
 #include "cli/copy/libraries.h"
 #include "cli/remote/key_scan.h"
+#include "cli/remote/topology.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -125,7 +126,7 @@ static bool are_libraries_equal(struct server_import *server) {
     struct pass pass = {.mode = MODE_COMPARE};
     struct buffer list = {0};
     if (libraries_fetch(&server->source, &list)) {
-        libraries_copy(&server->import->copier, &pass, buffer_view(&list), VIEW(""));
+        libraries_copy(&server->import->copier, &pass, buffer_view(&list));
     }
     const bool has_lost_one = buffer_size(&list) < buffer_size(&server->libraries);
     buffer_release(&list);
@@ -154,10 +155,42 @@ bool source_history_start(struct server_import *server) {
     return is_read;
 }
 
+/* With `storage memory`, the keys survive only while some node keeps running. The history has the nodes' run ids. */
+static bool check_gramme(struct server_import *server) {
+    struct import *import = server->import;
+    struct remote *source = &server->source;
+    struct buffer *history = &import->marker.history;
+    struct buffer now = {0};
+    bool is_continued = buffer_size(history) == 0;
+    const struct resp_reply *info = remote_ask(source, NULL, 0, WORDS(VIEW("CONFIG"), VIEW("GET"), VIEW("storage")));
+    const bool is_in_memory = view_equal(reply_item(info, 1)->text, VIEW("memory"));
+    for (struct remote_node *node = source->nodes; node != NULL && is_in_memory; node = node->next) {
+        if (topology_connect(source, node) &&
+            client_ask(&node->client, WORDS(VIEW("INFO"), VIEW("server")), REMOTE_CONNECT_MS, &info)) {
+            char line[32];
+            (void)snprintf(line, sizeof(line), "%016" PRIx64 "\n", hash64(reply_info(info, "run_id"), 0));
+            is_continued |= text_contains(buffer_view(history), line);
+            buffer_append_string(&now, line);
+        }
+    }
+    if (buffer_size(&now) > 0 && !is_continued) {
+        job_fail(&import->job, "Gramme has restarted with 'storage memory', so the target keeps its keys. To make it "
+                               "equal to Gramme all the same, run the export again with --replace");
+    } else if (buffer_size(&now) > 0 && !view_equal(buffer_view(&now), buffer_view(history))) {
+        buffer_swap(&now, history);
+        import_mark(import);
+    }
+    buffer_release(&now);
+    return job_ok(&import->job);
+}
+
 bool source_history_check(struct server_import *server) {
     struct import *import = server->import;
+    if (server->source.kind == REMOTE_GRAMME) {
+        return !import_writes(import) || check_gramme(server);
+    }
     struct source_state now = {0};
-    if (import_writes(import) && server->source.kind != REMOTE_GRAMME && read_state(&server->source, &now) &&
+    if (import_writes(import) && read_state(&server->source, &now) &&
         !view_equal(buffer_view(&now.history), buffer_view(&import->marker.history)) &&
         (has_lost_nothing(server, &now) || expect_equal_data(server))) {
         buffer_swap(&now.history, &import->marker.history);

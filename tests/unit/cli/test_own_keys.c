@@ -56,7 +56,7 @@ static void a_continued_import_knows_the_last_two_values_and_no_other(void **sta
             }
             for (uint64_t other = 0; other < KEYS; other++) {
                 assert_true(last[other] == 0 || has_value(&own, other, last[other]));
-                assert_false(own_keys_have(&own, 1, view_of(&names[other], 1)));
+                assert_int_equal(own_keys_state(&own, 1, view_of(&names[other], 1)), OWN_KEY_UNKNOWN);
             }
         }
         own_keys_release(&own);
