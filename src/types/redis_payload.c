@@ -300,6 +300,12 @@ static enum rdb_kind rdb_kind_of(enum value_type type) {
 }
 
 bool redis_item_visit(enum value_type kind, const struct item *item, struct rdb_visitor visitor) {
+    if (kind == VALUE_ENTRY) {
+        struct buffer views = {0};
+        const bool goes_on = !stream_name_is_entry(item->name) || visit_entry(visitor, item, &views);
+        buffer_release(&views);
+        return goes_on;
+    }
     const struct view strings[] = {kind == VALUE_ITEM ? item->bytes : item->name, item->bytes};
     return visitor.element(visitor.self,
                            &(struct rdb_element){.kind = rdb_kind_of(kind),

@@ -27,7 +27,8 @@ const char *redis_payload_read(struct view payload, const struct payload_context
                                struct redis_value *ret_value);
 /* The buffer must be empty. A stream with groups must have no pending changes. */
 void redis_payload_write(struct buffer *payload, const struct redis_value *value);
-/* Passes an element of any kind but a stream to the visitor. Both return false if the visitor has stopped. */
+/* Passes an element to the visitor, unless it is a stream's and no entry. Both return false if the visitor has stopped.
+ */
 bool redis_item_visit(enum value_type kind, const struct item *item, struct rdb_visitor visitor);
 /* A stream has its groups and statistics. */
 bool redis_value_visit(struct collection *collection, struct rdb_visitor visitor);

@@ -37,6 +37,7 @@ struct restore_collection {
 
     struct hybrid_time renewed_at; /* 0: the elements keep their times */
     struct part_env memory_env;    /* for a collection without stored nodes */
+    bool empties_entries;          /* of a stream */
     uint32_t step;
     uint64_t digest; /* of the elements so far */
     uint64_t dots;   /* given out so far */
@@ -188,6 +189,9 @@ static uint32_t renewed_version(const struct restore_collection *collection, con
     if (kind != collection->facts.kind || expiry_is_due(cell_expires_at(entry->cell), collection->now) ||
         !cell_show(entry->cell, kind, element_key_name(entry->key), arena, &shown)) {
         return 0;
+    }
+    if (collection->empties_entries && stream_name_is_entry(element_key_name(entry->key))) {
+        shown.bytes = VIEW("");
     }
     *ret_version = (struct version){.time = collection->renewed_at,
                                     .born = hybrid_time_wall(collection->renewed_at),
@@ -536,7 +540,25 @@ static bool visit_merged(struct restore_collection *collection, struct rdb_visit
     return is_visited;
 }
 
-/* A stream's groups depend on its entries, and the steps of a paged list overlap. Those two must be in memory. */
+static bool skip_entry(void *self, const struct rdb_element *entry) {
+    (void)self, (void)entry;
+    return true;
+}
+
+/* A stream's groups depend on the ids of its entries, so a second pass collects those in memory, without the fields. */
+static bool visit_stream(struct restore_collection *collection, struct rdb_visitor visitor, bool *ret_is_readable) {
+    if (!visit_steps(collection, visitor, ret_is_readable)) {
+        return false;
+    }
+    restore_collection_renew(collection, collection->actor, collection->renewed_at);
+    collection->empties_entries = true;
+    visitor.element = skip_entry;
+    const bool is_visited = visit_merged(collection, visitor, ret_is_readable);
+    collection->empties_entries = false;
+    return is_visited;
+}
+
+/* The steps of a list or a stream in pages overlap, so those are merged in memory. */
 bool restore_collection_visit(struct restore_collection *collection, struct rdb_visitor visitor,
                               bool *ret_is_readable) {
     const enum value_type kind = collection->facts.kind;
@@ -548,7 +570,8 @@ bool restore_collection_visit(struct restore_collection *collection, struct rdb_
         *ret_is_readable = restore_collection_next(collection, &step);
         return *ret_is_readable && redis_value_visit(restore_collection_elements(collection), visitor);
     }
-    return kind == VALUE_ENTRY || (kind == VALUE_ITEM && collection->sources == NULL)
-               ? visit_merged(collection, visitor, ret_is_readable)
-               : visit_steps(collection, visitor, ret_is_readable);
+    if (collection->sources == NULL && (kind == VALUE_ENTRY || kind == VALUE_ITEM)) {
+        return visit_merged(collection, visitor, ret_is_readable);
+    }
+    return (kind == VALUE_ENTRY ? visit_stream : visit_steps)(collection, visitor, ret_is_readable);
 }
