@@ -97,7 +97,7 @@ def test_a_wiped_node_is_filled_by_exchange_and_its_absences_count_for_nothing()
                    "the wiped node is filled")
         first.kill()
         second.kill()
-        with third.connect() as connection:
+        with third.connect_to_stay() as connection:
             for number in range(0, KEYS, 3):
                 assert connection.command("GRAMME.GET", f"k:{number}", "R", "1")[1] == b"value %d" % number
 
@@ -140,7 +140,7 @@ def test_a_node_keeps_its_trees_when_it_is_stopped_or_killed():
         wait_until(lambda: has_met_and_read_all(third), "it met the owners")
         first.kill()
         second.kill()
-        with third.connect() as connection:
+        with third.connect_to_stay() as connection:
             for number in range(0, KEYS, 7):
                 for prefix in ("before", "while-away"):
                     assert connection.command("GRAMME.GET", f"{prefix}:{number}", "R", "1")[1] == b"value %d" % number
