@@ -335,6 +335,7 @@ static void adding_with_a_policy_for_groups_needs_a_read(void **state) {
 }
 
 /* Each entry of the reply is its id, its idle time and its earlier deliveries. */
+/* Each command also moves the clock by a millisecond. */
 static void a_read_claims_the_longest_idle_entries_first(void **state) {
     (void)state;
     struct replica *a = with_group();
@@ -344,12 +345,12 @@ static void a_read_claims_the_longest_idle_entries_first(void **state) {
     (void)run(a, "xclaim k g c 0 1");
     (void)run(a, "xdel k 3");
     a->now.ms += 50;
-    assert_string_equal(run(a, "gramme.deliver k g > 0 d 1 0 50"), "2-0 80 1");
-    assert_string_equal(run(a, "gramme.deliver k g > 0 d 2 1 50"), "1-0 50 2 4-0 0 0");
+    assert_string_equal(run(a, "gramme.deliver k g > 0 d 1 0 50"), "2-0 83 1");
+    assert_string_equal(run(a, "gramme.deliver k g > 0 d 2 1 50"), "1-0 53 2 4-0 0 0");
     a->now.ms += 20;
     assert_string_equal(run(a, "gramme.deliver k g > 0 d 9 0 50"), "5-0 0 0");
-    assert_string_equal(run(a, "gramme.deliver k g > 0 d 9 0 50"), "-30");
-    assert_string_equal(run(a, "xpending k g - + 9 d"), "1-0 d 20 3 2-0 d 20 2 5-0 d 0 1");
+    assert_string_equal(run(a, "gramme.deliver k g > 0 d 9 0 50"), "-27");
+    assert_string_equal(run(a, "xpending k g - + 9 d"), "1-0 d 23 3 2-0 d 24 2 5-0 d 2 1");
 }
 
 static void a_copy_keeps_late_entries_undelivered(void **state) {
