@@ -93,6 +93,7 @@ static uint8_t *take_given(struct blobs *blobs, uint32_t class_index, size_t byt
     struct free_blob *blob = blobs->free[class_index];
     memory_unpoison(blob, bytes);
     blobs->free[class_index] = blob->next;
+    __builtin_prefetch(blob->next, 1); /* the next call reads it, and it may have been free for long */
     return (uint8_t *)blob;
 }
 

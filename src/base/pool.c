@@ -94,6 +94,7 @@ void *pool_take_begun(struct pool *pool, size_t zeroed_bytes) {
     struct pool_free *object = slab->free;
     memory_unpoison(object, pool->object_bytes);
     slab->free = object->next;
+    __builtin_prefetch(slab->free, 1); /* the next call reads it, and it may have been free for long */
     slab->in_use++;
     pool->in_use++;
     if (slab->free == NULL) {

@@ -135,11 +135,25 @@ static void add_entry(struct generation *generation, const struct leaf_entry *en
     }
 }
 
+/* Prefetches the slot of the entry at `*position`, and moves on to the next entry. */
+static void prefetch_next_slot(const struct generation *generation, struct view image, size_t *position) {
+    struct leaf_entry entry;
+    if (*position < image.size && leaf_entry_read(image, position, &entry)) {
+        const uint32_t at = (uint32_t)hash_of(entry.family, entry.key) & (generation->slot_count - 1);
+        __builtin_prefetch((const void *)&generation->slots[at], 1);
+    }
+}
+
 bool generation_add(struct generation *generation, size_t from, size_t to) {
     ENSURE(from > 0 && to <= generation->capacity && to <= offset_mask);
     struct view image = view_of(generation->image, to);
     struct leaf_entry entry;
+    size_t ahead = from;
+    for (unsigned i = 0; i < GENERATION_AHEAD; i++) {
+        prefetch_next_slot(generation, image, &ahead);
+    }
     for (size_t position = from; position < to; from = position) {
+        prefetch_next_slot(generation, image, &ahead);
         if (!leaf_entry_read(image, &position, &entry) || !generation_has_room(generation, 0, 0)) {
             return false;
         }

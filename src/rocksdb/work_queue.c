@@ -41,6 +41,9 @@ bool condition_wait(pthread_cond_t *condition, pthread_mutex_t *mutex, struct in
     if (deadline.ns == 0) {
         return pthread_cond_wait(condition, mutex) == 0;
     }
+    if (deadline.ns <= instant_now().ns) {
+        return false; /* without a system call */
+    }
     struct timespec until = {(time_t)(deadline.ns / NS_PER_S), (long)(deadline.ns % NS_PER_S)};
     return pthread_cond_timedwait(condition, mutex, &until) != ETIMEDOUT;
 }

@@ -13,6 +13,8 @@
 #include "replica/sync/trees.h"
 #include "shared/shard_state.h"
 
+enum { REPORTS_AHEAD = 4 };
+
 /* ---- sections ---- */
 
 /* The sender of an APPEND. */
@@ -237,7 +239,10 @@ static void deliver(struct shard *shard, struct report *report) {
 }
 
 static void end_reports(struct shard *shard, struct reports *reports, bool is_durable) {
-    for (size_t i = 0; i < reports->count; i++) {
+    for (size_t i = 0, ahead = 0; i < reports->count; i++) {
+        for (; ahead < min_u64(i + REPORTS_AHEAD, reports->count); ahead++) {
+            lookahead_partition(shard, reports->all[ahead].ack.partition);
+        }
         struct acceptor *acceptor = acceptor_of(shard, reports->all[i].ack.partition);
         if (is_durable) {
             deliver(shard, &reports->all[i]);

@@ -53,6 +53,11 @@ static void begin_waiting(struct shard *shard, struct leader *leader) {
     term_schedule(shard, leader);
 }
 
+static void end_waiting(struct shard *shard, struct leader *leader) {
+    list_remove(&leader->busy);
+    mark_retiring(shard, leader);
+}
+
 /* ---- appending ---- */
 
 const char *leader_room_problem(const struct leader *leader, size_t bytes) {
@@ -325,6 +330,9 @@ void leader_advance(struct shard *shard, struct leader *leader) {
     if (leader_owns_log(leader)) {
         advance_retired(shard, leader);
     }
+    if (leader_owns_log(leader) && list_node_linked(&leader->busy) && !leader_awaits_majority(leader)) {
+        end_waiting(shard, leader);
+    }
     if (leader->role == LEADER_RESIGNS && !term_has_unfinished_writes(leader)) {
         term_end(shard, leader);
     }
@@ -466,8 +474,7 @@ static void check_progress(struct shard *shard, struct leader *leader) {
     const uint64_t limit_ms = (uint64_t)TERM_PATIENCE_DEADLINES * shard->options.deadline_ms +
                               progress_pace_ms(leader_log(leader)->entry_bytes);
     if (!leader_awaits_majority(leader)) {
-        list_remove(&leader->busy);
-        mark_retiring(shard, leader);
+        end_waiting(shard, leader);
     } else if (!can_reach_majority(shard, leader)) {
         term_end_without_majority(shard, leader);
     } else if (shard_has_elapsed(shard, leader->moved_at, limit_ms)) {

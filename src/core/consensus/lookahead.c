@@ -80,9 +80,23 @@ size_t lookahead_read_appends(struct shard *shard, struct reader *reader, struct
 
 static void prefetch_leader(const struct leader *leader) {
     if (leader != NULL) {
-        prefetch_bytes(leader, offsetof(struct leader, round));
+        prefetch_bytes(leader, offsetof(struct leader, progress) + USUAL_VOTERS * sizeof(struct voter_progress));
+    }
+}
+
+void lookahead_partition(const struct shard *shard, struct partition partition) {
+    prefetch_acceptor(shard, partition);
+    prefetch_leader(leader_find(shard, partition));
+}
+
+void lookahead_leased_read(const struct shard *shard, struct partition partition) {
+    const struct leader *leader = leader_find(shard, partition);
+    const struct acceptor *acceptor = &shard->acceptors->of[partition.value];
+    if (leader != NULL) {
+        prefetch_bytes(leader, offsetof(struct leader, ready));
         prefetch_bytes(leader->progress, USUAL_VOTERS * sizeof(struct voter_progress));
-        prefetch_bytes(&leader->changes, sizeof(*leader) - offsetof(struct leader, changes));
+        prefetch_bytes(acceptor, offsetof(struct acceptor, served_at));
+        prefetch_bytes(&acceptor->log.entries, 3 * sizeof(struct list));
     }
 }
 
@@ -95,8 +109,7 @@ size_t lookahead_read_acks(struct shard *shard, struct reader *reader, struct ac
         return count;
     }
     for (size_t i = 0; i < count; i++) {
-        prefetch_leader(leader_find(shard, ret_sections[i].partition));
-        prefetch_acceptor(shard, ret_sections[i].partition);
+        lookahead_partition(shard, ret_sections[i].partition);
     }
     for (size_t i = 0; i < count; i++) {
         prefetch_entries(acceptor_of(shard, ret_sections[i].partition));

@@ -1,5 +1,5 @@
-/* Prefetches what the sections of a message will need. Each section is for another partition, whose state has usually
- * left the processor's cache. Taking them one by one would wait for a dozen cache misses each.
+/* Prefetches what the sections of a message, or a run of requests, will need. Each is for another partition, whose
+ * state has usually left the processor's cache. Taking them one by one would wait for a dozen cache misses each.
  *
  * These functions change nothing, and trust nothing in the sections. */
 #ifndef GRAMME_CORE_CONSENSUS_LOOKAHEAD_H
@@ -16,5 +16,9 @@ enum { LOOKAHEAD_SECTIONS = 16 };
  * partition that does not exist. */
 size_t lookahead_read_appends(struct shard *shard, struct reader *reader, struct append_section *ret_sections);
 size_t lookahead_read_acks(struct shard *shard, struct reader *reader, struct ack_section *ret_sections);
+
+/* The state of the partition's log and of its leader: all that a write uses, or only what a read under a lease does. */
+void lookahead_partition(const struct shard *shard, struct partition partition);
+void lookahead_leased_read(const struct shard *shard, struct partition partition);
 
 #endif

@@ -13,7 +13,7 @@ enum { KEPT_CHANGES_BYTES = 4096 };
 
 bool sections_are_hurried(const struct leader *leader) {
     const struct log_entry *first = ITEM_OF(list_first(&leader->acceptor->log.entries), struct log_entry, link);
-    return first != NULL && first->first_index <= leader->hurried_index;
+    return leader->hurried_index > 0 && first != NULL && first->first_index <= leader->hurried_index;
 }
 
 /* ---- who is asked at once ---- */

@@ -75,37 +75,34 @@ enum log_news {
     NEWS_FOR_ALL = 1 << 3,   /* every follower gets a section at once */
 };
 
+/* A shard leads more partitions than fit in the processor's cache, so the fields are grouped by what uses them: a read,
+ * a write, and an election (lookahead.h). */
 struct leader {
     struct partition partition;
-    struct acceptor *acceptor;
+    bool is_current;
     enum leader_role role;
+    struct acceptor *acceptor;
     struct term term;
-    struct instant rests_until; /* it starts no election before then */
-    struct instant outvoted_at; /* an election or a term has last ended for lack of a majority */
-    uint64_t greatest_counter;  /* of the terms that it has heard of */
     struct voters voters;
     uint32_t out_of_sync; /* the voters that have last said so */
     uint32_t abstaining;  /* likewise, that they take no part */
-    struct ballot_round round;
-    struct list awaiting_term;
-    struct list_node ready;    /* it has something to do in the next step */
-    struct list_node deferred; /* it has changes that nobody waits for */
-
-    struct voter_progress progress[HOLDERS_MOST];
-    struct buffer changes; /* since its last sections, which ended at `sent_index` */
-    uint64_t sent_index;
-    unsigned news;
     uint64_t commit;
-    uint64_t announced;        /* the commit index of its last sections to all */
-    uint64_t synced_index;     /* of the latest change that counts only when it is durable */
-    struct instant sent_at;    /* its last sections to all */
     uint64_t time_index;       /* of the latest change of the log's time */
-    uint64_t hurried_index;    /* entries up to this one are retired as fast as possible */
-    uint64_t probe;            /* of its last sections */
-    uint64_t wanted_probe;     /* the latest that a majority must answer */
-    uint64_t confirmed;        /* the latest that a majority has answered */
     uint64_t lease_probe;      /* a voter's lease counts once it has answered this probe (lease.h) */
     uint64_t lease_generation; /* of the leases, when `lease_probe` was chosen */
+
+    struct list_node ready;    /* it has something to do in the next step */
+    struct list_node deferred; /* it has changes that nobody waits for */
+    struct buffer changes;     /* since its last sections, which ended at `sent_index` */
+    uint64_t sent_index;
+    unsigned news;
+    uint64_t announced;     /* the commit index of its last sections to all */
+    uint64_t synced_index;  /* of the latest change that counts only when it is durable */
+    struct instant sent_at; /* its last sections to all */
+    uint64_t hurried_index; /* entries up to this one are retired as fast as possible */
+    uint64_t probe;         /* of its last sections */
+    uint64_t wanted_probe;  /* the latest that a majority must answer */
+    uint64_t confirmed;     /* the latest that a majority has answered */
     struct list awaiting_commit;
     struct list awaiting_confirmation;
     struct instant moved_at; /* the last progress, or when it began to wait for some */
@@ -113,8 +110,13 @@ struct leader {
     struct instant retries_at;
     struct list_node busy;
     struct list_node retiring;
+    struct voter_progress progress[HOLDERS_MOST];
 
-    bool is_current;
+    struct instant rests_until; /* it starts no election before then */
+    struct instant outvoted_at; /* an election or a term has last ended for lack of a majority */
+    uint64_t greatest_counter;  /* of the terms that it has heard of */
+    struct ballot_round round;
+    struct list awaiting_term;
     uint32_t equal_roots;   /* the voters that have shown this replica's Merkle root under these voters */
     uint64_t adopted_probe; /* `probe` when it took these voters */
     struct instant compares_at;

@@ -2,6 +2,7 @@
 
 #include "consensus/acceptor.h"
 #include "consensus/lease.h"
+#include "consensus/lookahead.h"
 #include "consensus/open_logs.h"
 #include "coordinator/locks/key_lock.h"
 #include "coordinator/quorums/participants.h"
@@ -411,6 +412,7 @@ bool read_batches_take(struct shard *shard, const struct operation *operation, c
         .may_use_lease = lease_may_serve(operation, keyspace),
     };
     buffer_commit(&batches->gathered, sizeof(*read));
+    lookahead_leased_read(shard, partition);
     load_began(shard, operation->key.size);
     return true;
 }

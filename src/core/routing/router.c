@@ -1,5 +1,6 @@
 #include "routing/router.h"
 
+#include "consensus/lookahead.h"
 #include "coordinator/consistency.h"
 #include "coordinator/coordinator.h"
 #include "coordinator/reads/large_reads.h"
@@ -13,6 +14,7 @@
 #include "links/progress.h"
 #include "links/speed.h"
 #include "members/keyspaces.h"
+#include "replica/replica_answers.h"
 #include "ring/regional_key.h"
 #include "shared/shard_state.h"
 #include "coordinator/coordinator_state.h"
@@ -139,6 +141,10 @@ void router_route_key(struct shard *shard, const struct operation *operation, co
     if (operation_place(operation) == PLACE_TARGET) {
         route_to_target(shard, operation, origin, partition, hopped);
         return;
+    }
+    if (origin->kind != ORIGIN_MODULE && operation_is_write(operation)) { /* a transaction has prefetched its keys */
+        replica_prefetch(shard, partition, operation->key);
+        lookahead_partition(shard, partition);
     }
     if (!hopped) {
         route_by_owner(shard, operation, origin, partition);

@@ -1,7 +1,9 @@
 #include "transactions/transaction_keys.h"
 
+#include "consensus/lookahead.h"
 #include "coordinator/locks/locks.h"
 #include "coordinator/regions/region_choice.h"
+#include "replica/replica_answers.h"
 #include "ring/database.h"
 #include "shared/leader_region.h"
 #include "shared/shard_state.h"
@@ -60,6 +62,14 @@ static void note_consistency(const struct shard *shard, struct transaction *tran
     }
 }
 
+/* All declared keys are added before the first is locked, so their cache misses can overlap. */
+static void prefetch_key(struct shard *shard, const struct transaction_key *key) {
+    if (shard_of_partition(shard, key->partition) == shard->options.shard_index) {
+        lookahead_partition(shard, key->partition);
+        replica_prefetch(shard, key->partition, blob_view(&key->name));
+    }
+}
+
 struct transaction_key *transaction_keys_add(struct shard *shard, struct transaction *transaction, struct list *keys,
                                              struct view name) {
     bool is_question = keys == &transaction->questions;
@@ -78,6 +88,7 @@ struct transaction_key *transaction_keys_add(struct shard *shard, struct transac
     list_push_back(keys, &key->link);
     if (!is_question) {
         link_in_partition(shard, key);
+        prefetch_key(shard, key);
         note_consistency(shard, transaction, name);
         transaction->unasked = transaction->unasked == NULL ? &key->link : transaction->unasked;
         transaction->key_count++;

@@ -263,8 +263,8 @@ void latency_tell_errors(const struct front *front, struct buffer *text) {
 }
 
 void front_drop_errors(struct front *front) {
+    memset(front->latency.errors, 0, front->latency.error_names * sizeof(front->latency.errors[0]));
     front->latency.error_names = 0;
-    memset(front->latency.errors, 0, sizeof(front->latency.errors));
 }
 
 /* ---- events ---- */

@@ -79,6 +79,7 @@ static void add_script(struct call *call, struct survey *survey) {
     bool has_name = view_starts_with(view_of_string(call->command->name), VIEW("evalsha"));
     if (has_name && survey->unknown_count < LOOKUP_MOST &&
         texts_find(&call->front->texts, call->arguments[1]).data == NULL) {
+        survey->unknown = arena_grow(call->turn->arena, survey->unknown, survey->unknown_count, sizeof(struct view));
         survey->unknown[survey->unknown_count++] = call->arguments[1];
     }
     survey->has_script = true;

@@ -30,8 +30,8 @@ struct survey {
     struct slot first_slot;
     struct view *declared; /* the keys for the message; they borrow from the commands' arguments */
     size_t declared_count;
-    struct buffer entries;            /* the caller releases it */
-    struct view unknown[LOOKUP_MOST]; /* names of scripts whose texts are not here */
+    struct buffer entries; /* the caller releases it */
+    struct view *unknown;  /* names of scripts whose texts are not here; at most LOOKUP_MOST */
     size_t unknown_count;
 };
 

@@ -13,6 +13,7 @@
 
 /* A leader asks for the outcome after this long, and so aborts a transaction whose other steps are late. */
 enum { PATIENCE_MS = 300, PATIENCE_DOUBLINGS_MAX = 5, PATIENCE_KEYS_PER_MS = 10, PUBLISHING_MS = 500 };
+enum { USUAL_STEP_BYTES = 4096 };
 
 /* ---- partitions ---- */
 
@@ -166,6 +167,7 @@ void commit_steps_send(struct shard *shard, struct transaction *transaction, enu
     const struct partitions all = sort_partitions(shard, transaction);
     struct buffer encoded = {0};
     ENSURE(kind != STEP_WRITE || all.count == 1);
+    (void)buffer_reserve(&encoded, USUAL_STEP_BYTES);
     for (size_t begin = 0, end; begin < all.count; begin = end) {
         bool has_first = false;
         end = end_of_step(&all, begin, kind);

@@ -19,6 +19,8 @@
 
 /* Asking outlasts the seconds until a slow leader is replaced. */
 enum { ASKING_DEADLINES = 4, ASKING_PAUSE_MS = 20 };
+/* A buffer that begins smaller usually has to grow at once. */
+enum { USUAL_CHANGE_BYTES = 256 };
 
 /* ---- during the run ---- */
 
@@ -62,6 +64,7 @@ void one_round_prepare_key(struct shard *shard, struct transaction_key *key, con
         commit->needs_copies |= extra_copies_are_needed(shard, &write);
     }
     buffer_clear(&key->changes);
+    (void)buffer_reserve(&key->changes, USUAL_CHANGE_BYTES);
     commit_change_write(&key->changes, &(struct commit_change){after->stamp.dot.n - 1, after->arrivals, {0}});
     object_encode(&key->changes, &delta);
 }
