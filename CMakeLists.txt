@@ -35,7 +35,7 @@ include(cmake/llhttp.cmake)
 
 # Only called where the processor has AVX2.
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
-    set_source_files_properties(src/base/hash_wide.c PROPERTIES COMPILE_OPTIONS -mavx2)
+    set_source_files_properties(src/base/hashing/hash_wide.c PROPERTIES COMPILE_OPTIONS -mavx2)
 endif()
 include(cmake/hot_files.cmake)
 
@@ -104,7 +104,7 @@ if(NOT GRAMME_PURE_ONLY)
     gramme_layer(tls DEPENDS base PACKAGES PkgConfig::openssl)
     gramme_layer(server DEPENDS node store rocksdb tls http migration PACKAGES PkgConfig::libuv Threads::Threads m)
     include(cmake/page.cmake)
-    # Only libcurl's headers are needed: src/cli/dynamodb/aws_client.c loads the library on demand.
+    # Only libcurl's headers are needed: src/cli/dynamodb/aws/aws_client.c loads the library on demand.
     pkg_check_modules(curl REQUIRED libcurl>=7.88)
     gramme_layer(cli DEPENDS server PACKAGES PkgConfig::jansson ${CMAKE_DL_LIBS})
     target_include_directories(gramme_cli SYSTEM PRIVATE ${curl_INCLUDE_DIRS})

@@ -1,5 +1,5 @@
-/* What gossip costs, and how long it takes, in virtual time: the machines of members/gossip.h in the world that their
- * tests play. Bytes are whole frames, of all that a node sends.
+/* What gossip costs, and how long it takes, in virtual time: the machines of members/gossip/gossip.h in the world that
+ * their tests play. Bytes are whole frames, of all that a node sends.
  *
  * Usage: gossip-bench [SEEDS [PAYLOAD_BYTES]]   (20 and 200, unless told) */
 #include "gossip_world.h"

@@ -1,5 +1,5 @@
 /*
- * The membership Paxos (src/core/members/council.h): three voters choose one entry for each version, and lose disks.
+ * The membership Paxos (src/core/members/membership/council.h): three voters choose one entry for each version, and lose disks.
  *
  * Each ballot has its own entry and its own proposer, a member that stores nothing and can give up at any time. Ballots
  * start in any order. A request can arrive long after its proposer has given up, but not after a restart of its

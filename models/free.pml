@@ -1,5 +1,5 @@
 /*
- * The proof that no renewal of an expired collection was acknowledged (src/core/repair/expired_values.h).
+ * The proof that no renewal of an expired collection was acknowledged (src/core/repair/purge/expired_values.h).
  *
  * Nodes 0 to 2 are the replicas, and the others are fallback nodes. The collection exists from the start, so every
  * incident is later than its first write. A renewal is stored, with W=1 or W=2, while hints are handed off and one node

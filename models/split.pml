@@ -1,5 +1,5 @@
 /*
- * A bucket splits (src/tables/split.h) while clients write and a backup takes a snapshot (src/tables/snapshot.h).
+ * A bucket splits (src/tables/growth/split.h) while clients write and a backup takes a snapshot (src/tables/recovery/snapshot.h).
  * Item 0 stays in the parent, and item 1 moves to the child. Each write stores its own number in item 1 or in both.
  * Writers and jobs act on definitions that they have read earlier, and each write's clock is arbitrary.
  *

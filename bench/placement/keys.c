@@ -1,7 +1,7 @@
 #include "placement/keys.h"
 
 #include "base/ensure.h"
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "ring/slot.h"
 
 #include <math.h>

@@ -8,7 +8,7 @@
 
 #include "base/rng.h"
 #include "orset/catch_up.h"
-#include "orset/expired.h"
+#include "orset/ttl/expired.h"
 #include "orset/write.h"
 
 enum {

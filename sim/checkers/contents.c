@@ -1,7 +1,7 @@
 #include "sim/checkers/contents.h"
 
 #include "orset/client_context.h"
-#include "orset/expired.h"
+#include "orset/ttl/expired.h"
 #include "orset/seen.h"
 #include "sim/checkers/history.h"
 #include "orset/update.h"

@@ -1,6 +1,6 @@
 #include "sim/checkers/convergence.h"
 
-#include "members/roster.h"
+#include "members/membership/roster.h"
 #include "sim/checkers/final.h"
 #include "sim/checkers/stored_logs.h"
 #include "sim/faults/recent_faults.h"

@@ -2,7 +2,7 @@
 
 #include "links/lane.h"
 #include "replica/collections/staging.h"
-#include "types/stream_layout.h"
+#include "types/streams/stream_layout.h"
 #include "sim/checkers/element_rules.h"
 
 #include <stdio.h>

@@ -1,7 +1,7 @@
 #include "shared/shard_state.h"
 #include "sim/clients/client_parts.h"
 
-#include "base/run_queue.h"
+#include "base/load/run_queue.h"
 #include "ring/database.h"
 #include "sim/faults/recent_faults.h"
 #include "wire/resp/resp_writer.h"
@@ -112,7 +112,7 @@ static bool client_connect(struct client *client) {
     return client_open(client, node, (uint32_t)rng_below(&client->rng, SIM_SHARDS_MOST));
 }
 
-/* Who wants several keys is given more time (front/pending.c). */
+/* Who wants several keys is given more time (front/pending/pending.c). */
 static uint64_t patience_ns(const struct client *client) {
     return (client->role == CLIENT_USUAL ? 1 : 5) * (uint64_t)CLIENT_TIMEOUT_MS * NS_PER_MS;
 }

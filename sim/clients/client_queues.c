@@ -2,7 +2,7 @@
  * read. What became of each is judged at the end (sim/checkers/queues.h). */
 #include "sim/clients/client_parts.h"
 
-#include "members/users.h"
+#include "members/tables/users.h"
 #include "shared/shard_state.h"
 
 static enum operation_name draw_operation(struct client *client) {

@@ -11,7 +11,7 @@
 #define GRAMME_SIM_CLIENTS_GROUPS_H
 
 #include "sim/checkers/history.h"
-#include "types/stream_id.h"
+#include "types/streams/stream_id.h"
 #include "wire/resp/resp_reader.h"
 
 struct client;

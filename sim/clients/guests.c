@@ -1,7 +1,7 @@
 #include "sim/clients/guests.h"
 
 #include "links/lane.h"
-#include "members/users.h"
+#include "members/tables/users.h"
 #include "shared/shard_state.h"
 #include "sim/faults/recent_faults.h"
 #include "users/table.h"

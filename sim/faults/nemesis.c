@@ -176,7 +176,7 @@ static bool copy_disk(struct nemesis *nemesis, struct node *node) {
 }
 
 /* Every other node has heard, and written down since, that the victim was further than its copy: what none of them
- * remembers is not found (members/witness.h). */
+ * remembers is not found (members/gossip/witness.h). */
 static bool all_remember(struct nemesis *nemesis, const struct node *node) {
     const uint64_t written_down_ms = 10000;
     struct hybrid_time later = {nemesis->copied_bound.value + 1};

@@ -1,8 +1,8 @@
 #include "sim/faults/steward.h"
 
 #include "links/addresses.h"
-#include "members/advance.h"
-#include "members/roster.h"
+#include "members/membership/advance.h"
+#include "members/membership/roster.h"
 #include "repair/farewell.h"
 #include "repair/filling.h"
 #include "repair/moves.h"

@@ -1,6 +1,6 @@
 #include "sim/faults/upgrades.h"
 
-#include "members/cluster_version.h"
+#include "members/membership/cluster_version.h"
 #include "wire/message.h"
 
 enum { LOOK_MS = 100, LOOKS_PER_ATTEMPT = 20 };

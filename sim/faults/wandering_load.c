@@ -1,6 +1,6 @@
 #include "sim/faults/wandering_load.h"
 
-#include "members/preferred_leader.h"
+#include "members/leaders/preferred_leader.h"
 #include "shared/shard_state.h"
 
 enum { PERIOD_MS = 100, REQUESTS_PER_PERIOD = 1000, STAY_MS_MIN = 2000, STAY_MS_MAX = 4000 };

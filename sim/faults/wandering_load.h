@@ -1,6 +1,6 @@
 /* Moves the leaders again and again. The clients of a run use all nodes and send few requests, so by themselves they
- * never make a node the preferred leader (members/preferred_leader.h). This adds thousands of requests to the counts of
- * one node without running them, and picks another node, or two, or all, every few seconds.
+ * never make a node the preferred leader (members/leaders/preferred_leader.h). This adds thousands of requests to the
+ * counts of one node without running them, and picks another node, or two, or all, every few seconds.
  *
  * It is no fault, so it goes on until the run ends, and no checker has an excuse for it. */
 #ifndef GRAMME_SIM_FAULTS_WANDERING_LOAD_H

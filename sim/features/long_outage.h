@@ -1,5 +1,6 @@
 /* Clients renew TTLs on both sides of a network partition. Some members then stay away until the others have freed the
- * expired values (repair/expired_values.h). After healing, each key with an acknowledged renewal must be complete. */
+ * expired values (repair/purge/expired_values.h). After healing, each key with an acknowledged renewal must be
+ * complete. */
 #ifndef GRAMME_SIM_FEATURES_LONG_OUTAGE_H
 #define GRAMME_SIM_FEATURES_LONG_OUTAGE_H
 

@@ -1,5 +1,5 @@
 /* Lets disks run low at random times, so that the checkers of tables see copies that are refused, paused and cancelled
- * (base/copy_space.h). A low disk excuses no failure of any other request. */
+ * (base/load/copy_space.h). A low disk excuses no failure of any other request. */
 #ifndef GRAMME_SIM_FEATURES_LOW_DISKS_H
 #define GRAMME_SIM_FEATURES_LOW_DISKS_H
 

@@ -1,7 +1,7 @@
 /* The clients of a scenario: they send commands, and compare the replies with patterns. */
 #include <stdio.h>
 
-#include "base/pattern.h"
+#include "base/text/pattern.h"
 #include "sim/play/player.h"
 #include "wire/resp/resp_reader.h"
 

@@ -1,6 +1,6 @@
 /* The verbs that create a cluster, name its nodes and wait for it. */
 #include "core/health.h"
-#include "members/data_loss.h"
+#include "members/gossip/data_loss.h"
 #include "sim/checkers/divergence.h"
 #include "sim/play/player.h"
 #include "sim/world/trace_line.h"

@@ -1,6 +1,6 @@
 #include "sim/regions/locality.h"
 
-#include "members/flush.h"
+#include "members/settings/flush.h"
 #include "shared/shard_state.h"
 #include "sim/clients/client_parts.h"
 #include "sim/regions/region_state.h"

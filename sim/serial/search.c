@@ -2,7 +2,7 @@
 
 #include "base/arena.h"
 #include "base/buffer.h"
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "base/heap.h"
 #include "base/list.h"
 #include "base/map.h"

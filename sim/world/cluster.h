@@ -4,7 +4,7 @@
 #ifndef GRAMME_SIM_WORLD_CLUSTER_H
 #define GRAMME_SIM_WORLD_CLUSTER_H
 
-#include "base/disk_space.h"
+#include "base/load/disk_space.h"
 #include "dynamodb/service.h"
 #include "node/assembly.h"
 #include "ring/regions.h"

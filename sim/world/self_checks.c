@@ -2,9 +2,9 @@
 
 #include "links/impairment.h"
 #include "links/link_health.h"
-#include "members/advance.h"
-#include "members/member_records.h"
-#include "members/troubles.h"
+#include "members/membership/advance.h"
+#include "members/gossip/member_records.h"
+#include "members/gossip/troubles.h"
 
 enum { SLOW_FSYNC_MS = 200 };
 

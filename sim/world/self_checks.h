@@ -1,5 +1,5 @@
-/* Does for a simulated node what server/health/self_check.c and server/condition.c do for a real one, so that its
- * findings include those that depend on its counters, its links and its disk. */
+/* Does for a simulated node what server/health/self_check.c and server/health/condition.c do for a real one, so that
+ * its findings include those that depend on its counters, its links and its disk. */
 #ifndef GRAMME_SIM_WORLD_SELF_CHECKS_H
 #define GRAMME_SIM_WORLD_SELF_CHECKS_H
 

@@ -5,7 +5,7 @@
 
 #include "base/arena.h"
 #include "base/blobs.h"
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "base/pool.h"
 #include "base/rng.h"
 #include "base/timers.h"

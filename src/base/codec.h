@@ -4,7 +4,7 @@
 #define GRAMME_BASE_CODEC_H
 
 #include "base/buffer.h"
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "base/identity.h"
 #include "base/view.h"
 

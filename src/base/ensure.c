@@ -1,6 +1,6 @@
 #include "base/ensure.h"
 
-#include "base/decimal.h"
+#include "base/text/decimal.h"
 
 #include <stdlib.h>
 #include <string.h>

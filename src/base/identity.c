@@ -1,6 +1,6 @@
 #include "base/identity.h"
 
-#include "base/ascii.h"
+#include "base/text/ascii.h"
 
 void node_id_to_text(struct node_id id, char text[NODE_ID_TEXT_SIZE]) {
     hex_encode(view_of(id.bytes, sizeof(id.bytes)), text);

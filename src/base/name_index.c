@@ -1,6 +1,6 @@
 #include "base/name_index.h"
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "base/pacer.h"
 
 static void make_slots(struct name_index *index, uint32_t mask) {

@@ -1,6 +1,6 @@
 #include "base/prefix_table.h"
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 
 void prefix_table_init(struct prefix_table *table) {
     *table = (struct prefix_table){0};

@@ -1,6 +1,6 @@
 #include "base/view.h"
 
-#include "base/ascii.h"
+#include "base/text/ascii.h"
 
 #include <stdckdint.h>
 

@@ -1,7 +1,7 @@
 #include "cli/address.h"
 
-#include "base/utf8.h"
-#include "server/config.h"
+#include "base/text/utf8.h"
+#include "server/config/config.h"
 
 #include <stdio.h>
 

@@ -3,12 +3,12 @@
 #include "cli/options.h"
 #include "cli/certificates/own_certificate.h"
 #include "ring/regions.h"
-#include "server/certificates.h"
+#include "server/security/certificates.h"
 #include "cli/certificates/certificate_access.h"
 #include "tls/acceptance.h"
 #include "server/cluster_settings/inherited.h"
-#include "server/config.h"
-#include "server/config_text.h"
+#include "server/config/config.h"
+#include "server/config/config_text.h"
 #include "server/server.h"
 
 #include <errno.h>

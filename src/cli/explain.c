@@ -1,7 +1,7 @@
 #include "cli/explain.h"
 
 #include "base/limits.h"
-#include "base/time_text.h"
+#include "base/text/time_text.h"
 #include "cli/remote/reply.h"
 #include "server/buffer_printf.h"
 

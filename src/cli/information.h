@@ -3,7 +3,7 @@
 #define GRAMME_CLI_INFORMATION_H
 
 #include "cli/address.h"
-#include "server/client.h"
+#include "server/network/client.h"
 
 enum { MEMBER_TEXT_SIZE = 280 };
 

@@ -3,7 +3,7 @@
 #include "cli/login.h"
 #include "cli/cluster/troubles.h"
 #include "ring/database.h"
-#include "server/client.h"
+#include "server/network/client.h"
 
 #include <stdio.h>
 #include <string.h>

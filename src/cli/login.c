@@ -2,7 +2,7 @@
 
 #include "cli/remote/reply.h"
 #include "cli/setup/service.h"
-#include "server/config.h"
+#include "server/config/config.h"
 #include "server/config/encoding.h"
 
 #include <errno.h>

@@ -4,7 +4,7 @@
 #define GRAMME_CLI_LOGIN_H
 
 #include "cli/options.h"
-#include "server/client.h"
+#include "server/network/client.h"
 
 /* Rows in the table of a command's options. */
 #define LOGIN_OPTIONS                                                                                                  \

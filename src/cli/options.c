@@ -1,9 +1,9 @@
 #include "cli/options.h"
 
 #include "base/view.h"
-#include "server/config.h"
-#include "server/config_text.h"
-#include "server/folder.h"
+#include "server/config/config.h"
+#include "server/config/config_text.h"
+#include "server/storage/folder.h"
 
 #include <stdio.h>
 

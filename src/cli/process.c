@@ -1,6 +1,6 @@
 #include "cli/process.h"
 
-#include "server/clock.h"
+#include "server/system/clock.h"
 
 #include <errno.h>
 #include <fcntl.h>

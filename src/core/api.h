@@ -61,7 +61,7 @@ struct arena *core_scratch(struct shard *shard);
 struct wall_time core_plausible_wall(const struct shard *shard);
 /* Nanoseconds that advance within a step. In virtual time, each reading stands for a few microseconds of work. */
 uint64_t core_work_clock(struct shard *shard);
-/* A front end asks this queue before it starts a command, or goes on with a long one (base/run_queue.h). */
+/* A front end asks this queue before it starts a command, or goes on with a long one (base/load/run_queue.h). */
 struct run_queue *core_run_queue(struct shard *shard);
 /* Repeatable from the shard's seed. */
 uint64_t core_random(struct shard *shard);
@@ -401,7 +401,7 @@ struct member_view {
     bool is_entry_candidate; /* it could become the entry node */
 };
 
-/* The node of this region that clients with a single address should use (members/entry_node.h). */
+/* The node of this region that clients with a single address should use (members/leaders/entry_node.h). */
 struct entry_node {
     struct member_index member;
     bool is_chosen;
@@ -424,11 +424,11 @@ struct member_view core_member(const struct shard *shard, struct member_index me
 bool core_reaches_majority(const struct shard *shard);
 /* False if this node reaches too few others for a read or a write in any keyspace. */
 bool core_may_serve_keys(const struct shard *shard);
-/* How many more bytes copies may store on the member's disk (base/copy_space.h). It is UINT64_MAX if the member has no
- * disk, is unreachable, or belongs to a minority with full disks. */
+/* How many more bytes copies may store on the member's disk (base/load/copy_space.h). It is UINT64_MAX if the member
+ * has no disk, is unreachable, or belongs to a minority with full disks. */
 uint64_t core_copy_room(const struct shard *shard, struct member_index member);
 /* How much the key's leader and a majority of its replicas in this region have for what deletions must keep
- * (base/disk_space.h). It is UINT64_MAX unless their disks are full. */
+ * (base/load/disk_space.h). It is UINT64_MAX unless their disks are full. */
 uint64_t core_deletion_room(const struct shard *shard, struct view key);
 struct entry_node core_entry_node(const struct shard *shard);
 /* Finds the partition's first reachable replica, and returns false if there is none. */

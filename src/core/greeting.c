@@ -10,18 +10,18 @@
 #include "links/path.h"
 #include "links/progress.h"
 #include "links/tunnel.h"
-#include "members/absence.h"
-#include "members/cluster_version.h"
-#include "members/council.h"
-#include "members/entry_node.h"
-#include "members/flush.h"
+#include "members/settings/absence.h"
+#include "members/membership/cluster_version.h"
+#include "members/membership/council.h"
+#include "members/leaders/entry_node.h"
+#include "members/settings/flush.h"
 #include "admin/forced_removal.h"
-#include "members/keyspaces.h"
-#include "members/member_records.h"
-#include "members/roster.h"
-#include "members/users.h"
-#include "members/witness.h"
-#include "repair/fence.h"
+#include "members/settings/keyspaces.h"
+#include "members/gossip/member_records.h"
+#include "members/membership/roster.h"
+#include "members/tables/users.h"
+#include "members/gossip/witness.h"
+#include "repair/purge/fence.h"
 #include "repair/readiness.h"
 #include "repair/recovery.h"
 #include "replica/due.h"
@@ -394,7 +394,7 @@ static bool link_take_membership(struct shard *shard, struct link *link, const s
 /* ---- knocks ---- */
 
 /* What is known of the knocker is not what it says: it lost its disk, its clock was set back, and it does not know what
- * it told before. Told so, it writes its record anew (members/gossip.h), and knocks again. */
+ * it told before. Told so, it writes its record anew (members/gossip/gossip.h), and knocks again. */
 static void link_contradict(struct shard *shard, struct link *link) {
     link_wake(shard, link);
     records_tell(shard, link->knocker->member, &link->output);

@@ -30,7 +30,7 @@ uint32_t shard_lost_partitions(const struct shard *shard);
 
 /* Whether a restarted shard should stop waiting for the other regions, because it has all that its own one needs. */
 bool shard_can_serve_its_region(const struct shard *shard);
-/* Passes the progress of shipping on to members/region_reports.h, at each tick. */
+/* Passes the progress of shipping on to members/gossip/region_reports.h, at each tick. */
 void shard_report_shipping(struct shard *shard);
 
 /* The metrics that core/trends.h follows. */

@@ -6,7 +6,7 @@
 #include "consensus/lease.h"
 #include "eviction/eviction.h"
 #include "expiry/expiry_announcer.h"
-#include "members/preferred_leader.h"
+#include "members/leaders/preferred_leader.h"
 #include "queues/waits.h"
 #include "routing/read_batch.h"
 #include "routing/router.h"
@@ -16,28 +16,28 @@
 #include "links/lane.h"
 #include "links/notifications.h"
 #include "links/room_claims.h"
-#include "members/cluster_version.h"
-#include "members/advance.h"
-#include "members/cluster_table.h"
-#include "members/council.h"
-#include "members/entry_node.h"
-#include "members/everyone.h"
+#include "members/membership/cluster_version.h"
+#include "members/membership/advance.h"
+#include "members/tables/cluster_table.h"
+#include "members/membership/council.h"
+#include "members/leaders/entry_node.h"
+#include "members/settings/everyone.h"
 #include "admin/forced_removal.h"
-#include "members/keyspaces.h"
-#include "members/member_records.h"
+#include "members/settings/keyspaces.h"
+#include "members/gossip/member_records.h"
 #include "members/rate_limits.h"
-#include "members/region_reports.h"
-#include "members/roster.h"
+#include "members/gossip/region_reports.h"
+#include "members/membership/roster.h"
 #include "admin/stage.h"
-#include "members/witness.h"
+#include "members/gossip/witness.h"
 #include "queries/publish.h"
 #include "regions/shipping.h"
 #include "repair/copy_estimate.h"
 #include "repair/exchange.h"
-#include "repair/fence.h"
+#include "repair/purge/fence.h"
 #include "repair/filling.h"
 #include "repair/hints.h"
-#include "repair/reaper.h"
+#include "repair/purge/purge_protocol.h"
 #include "repair/recovery.h"
 #include "repair/sync_requests.h"
 #include "repair/sync_source.h"
@@ -201,11 +201,11 @@ static const struct message_route routes[UINT8_MAX + 1] = {
     [MESSAGE_CLAIM] = {.of_one = preferred_leader_on_claim},
     [MESSAGE_WAITS] = {.of_one = waits_on_handover},
     [MESSAGE_FENCE] = {.of_one = fence_receive},
-    [MESSAGE_PROVE] = {.of_several = reaper_receive},
-    [MESSAGE_PROVEN] = {.of_several = reaper_receive},
-    [MESSAGE_CONFIRM] = {.of_several = reaper_receive},
-    [MESSAGE_CONFIRMED] = {.of_several = reaper_receive},
-    [MESSAGE_REAP] = {.of_several = reaper_receive},
+    [MESSAGE_PROVE] = {.of_several = purge_receive},
+    [MESSAGE_PROVEN] = {.of_several = purge_receive},
+    [MESSAGE_CONFIRM] = {.of_several = purge_receive},
+    [MESSAGE_CONFIRMED] = {.of_several = purge_receive},
+    [MESSAGE_REAP] = {.of_several = purge_receive},
     [MESSAGE_EXPIRED_ASK] = {.of_several = expired_values_receive},
     [MESSAGE_EXPIRED_VOTES] = {.of_several = expired_values_receive},
     [MESSAGE_EXPIRED_FREE] = {.of_several = expired_values_receive},

@@ -1,6 +1,6 @@
 #include "core/peer_proof.h"
 
-#include "members/cluster_version.h"
+#include "members/membership/cluster_version.h"
 #include "shared/shard_state.h"
 
 enum { UNPROVED_BYTES_MAX = 1024 };

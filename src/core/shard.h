@@ -13,7 +13,7 @@
 #define GRAMME_CORE_SHARD_H
 
 #include "base/buffer.h"
-#include "base/disk_space.h"
+#include "base/load/disk_space.h"
 #include "base/identity.h"
 #include "shared/driver.h"
 
@@ -87,13 +87,14 @@ void shard_disk_space(struct shard *shard, struct disk_space space);
 bool shard_is_ready(const struct shard *shard);
 /* Members that fences and moves wait for. */
 uint32_t shard_awaited_members(const struct shard *shard);
-/* Another node remembers later data of this one: it must stop at once, and not as if all were well (members/witness.h).
+/* Another node remembers later data of this one: it must stop at once, and not as if all were well
+ * (members/gossip/witness.h).
  */
 bool shard_is_rolled_back(const struct shard *shard);
 /* The table that this shard goes by. */
 const struct keyspace_table *shard_keyspaces(const struct shard *shard);
 
-/* First shard: it is known which users there are (members/users.h). */
+/* First shard: it is known which users there are (members/tables/users.h). */
 bool shard_lets_clients_in(const struct shard *shard);
 uint64_t shard_users_version(const struct shard *shard);
 

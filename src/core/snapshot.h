@@ -5,7 +5,7 @@
 
 #include "base/buffer.h"
 #include "base/identity.h"
-#include "members/region_reports.h"
+#include "members/gossip/region_reports.h"
 
 /* Parts of what was told; those from `verdicts` on of the first shard alone. */
 struct snapshot {

@@ -3,7 +3,7 @@
 #include "global/departures.h"
 #include "items/text.h"
 #include "tables/space.h"
-#include "tables/growth.h"
+#include "tables/growth/growth.h"
 
 #define OF_DYNAMODB "com.amazonaws.dynamodb.v20120810#"
 

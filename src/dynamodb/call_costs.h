@@ -1,4 +1,4 @@
-/* Predicts what a request will cost before it is parsed, for the run queue (base/run_queue.h). A Scan can take a
+/* Predicts what a request will cost before it is parsed, for the run queue (base/load/run_queue.h). A Scan can take a
  * thousand times as long as a GetItem, and an SDK sends both over the same connections. So a request is expected to
  * cost as much as earlier ones of its *kind*: its operation, table and user. */
 #ifndef GRAMME_DYNAMODB_CALL_COSTS_H

@@ -1,6 +1,6 @@
 #include "dynamodb/service.h"
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "base/heap.h"
 #include "dynamodb/operations/operations.h"
 #include "dynamodb/throttling.h"

@@ -1,6 +1,6 @@
 #include "dynamodb/throttling.h"
 
-#include "base/rate_limiter.h"
+#include "base/load/rate_limiter.h"
 #include "dynamodb/operations/table_fields.h"
 #include "items/text.h"
 

@@ -1,7 +1,7 @@
 #include "front/backup_records.h"
 
 #include "base/numbers.h"
-#include "base/units.h"
+#include "base/text/units.h"
 #include "front/backup_rhythm.h"
 #include "front/call.h"
 #include "front/shared_settings.h"

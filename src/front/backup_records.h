@@ -8,7 +8,7 @@
 #ifndef GRAMME_FRONT_BACKUP_RECORDS_H
 #define GRAMME_FRONT_BACKUP_RECORDS_H
 
-#include "base/decimal.h"
+#include "base/text/decimal.h"
 #include "core/api.h"
 #include "wire/health/backup_report.h"
 

@@ -1,6 +1,6 @@
 #include "front/backup_rhythm.h"
 
-#include "base/decimal.h"
+#include "base/text/decimal.h"
 #include "base/numbers.h"
 
 enum { HOUR_S = 3600, DAY_S = 24 * HOUR_S, WEEK_S = 7 * DAY_S };

@@ -2,6 +2,7 @@
 
 #include "front/commands/commands.h"
 #include "front/access/guard.h"
+#include "front/pending/scatter.h"
 #include "front/transactions/batches.h"
 #include "front/transactions/joint.h"
 #include "front/monitoring/monitors.h"

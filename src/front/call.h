@@ -3,7 +3,7 @@
 #ifndef GRAMME_FRONT_CALL_H
 #define GRAMME_FRONT_CALL_H
 
-#include "front/pending.h"
+#include "front/pending/pending.h"
 #include "wire/resp/resp_writer.h"
 
 struct call {

@@ -2,7 +2,7 @@
 
 #include "base/ensure.h"
 #include "base/limits.h"
-#include "front/commands/comparisons.h"
+#include "front/commands/strings/comparisons.h"
 #include "types/sort.h"
 
 static uint32_t name_hash(struct view name) {

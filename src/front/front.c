@@ -1,6 +1,6 @@
 #include "front/front.h"
 
-#include "front/pending.h"
+#include "front/pending/pending.h"
 #include "front/tracking/cache_clients.h"
 #include "front/access/users.h"
 #include "ring/regions.h"

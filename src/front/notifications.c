@@ -1,6 +1,6 @@
 #include "front/notifications.h"
 
-#include "base/decimal.h"
+#include "base/text/decimal.h"
 #include "front/call.h"
 #include "front/shared_settings.h"
 #include "front/state.h"

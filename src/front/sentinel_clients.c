@@ -1,6 +1,6 @@
 #include "front/sentinel_clients.h"
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "front/node_names.h"
 #include "front/state.h"
 #include "wire/operations/thread_question.h"

@@ -12,6 +12,7 @@
 #include "front/clients.h"
 #include "front/commands/commands.h"
 #include "front/ordering/runs.h"
+#include "front/pending/scatter.h"
 #include "front/tracking/cache_clients.h"
 #include "front/tracking/invalidations.h"
 #include "front/usage/sessions.h"

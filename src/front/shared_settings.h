@@ -1,5 +1,5 @@
-/* Settings that CONFIG SET changes for the whole cluster. They form a cluster table (members/cluster_table.h): a sized
- * name and a sized value for each setting that has ever been set. A change is one such pair. */
+/* Settings that CONFIG SET changes for the whole cluster. They form a cluster table (members/tables/cluster_table.h): a
+ * sized name and a sized value for each setting that has ever been set. A change is one such pair. */
 #ifndef GRAMME_FRONT_SHARED_SETTINGS_H
 #define GRAMME_FRONT_SHARED_SETTINGS_H
 

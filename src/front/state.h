@@ -15,7 +15,7 @@
 #include "base/list.h"
 #include "base/map.h"
 #include "base/pool.h"
-#include "base/run_queue.h"
+#include "base/load/run_queue.h"
 #include "front/scheduling/backlog.h"
 #include "front/command.h"
 #include "front/front.h"

@@ -1,3 +1,4 @@
+#include "front/pending/answer.h"
 #include "front/table_change.h"
 
 static void finish(struct answer *answer) {

@@ -1,4 +1,4 @@
-/* Commands that change a cluster table (members/cluster_table.h). */
+/* Commands that change a cluster table (members/tables/cluster_table.h). */
 #ifndef GRAMME_FRONT_TABLE_CHANGE_H
 #define GRAMME_FRONT_TABLE_CHANGE_H
 

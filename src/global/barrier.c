@@ -1,7 +1,7 @@
 #include "global/barrier.h"
 
 #include "base/numbers.h"
-#include "tables/rebuild.h"
+#include "tables/recovery/rebuild.h"
 
 enum { SLEEPS_MAX = 10, QUICK_ROUNDS = 2 };
 

@@ -1,9 +1,9 @@
 #include "global/definitions.h"
 
 #include "base/numbers.h"
-#include "tables/growth.h"
-#include "tables/rebuild.h"
-#include "tables/streams.h"
+#include "tables/growth/growth.h"
+#include "tables/recovery/rebuild.h"
+#include "tables/streams/streams.h"
 
 /* ---- the original ---- */
 

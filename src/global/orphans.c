@@ -2,7 +2,7 @@
 
 #include "global/definitions.h"
 #include "global/review.h"
-#include "tables/rebuild.h"
+#include "tables/recovery/rebuild.h"
 
 /* The new original has no items, so it joins like any other replica. */
 static struct table *new_original(struct shard *core, const struct table *replica, struct arena *arena) {

@@ -5,7 +5,7 @@
 #include "global/definitions.h"
 #include "global/departures.h"
 #include "tables/jobs.h"
-#include "tables/rebuild.h"
+#include "tables/recovery/rebuild.h"
 
 /* The barrier of a switch may take this long, plus twice as long as its rehearsal took. */
 enum { SWITCH_PATIENCE_MS = 1000, USUAL_REHEARSAL_MS = 1000, QUICK_REHEARSAL_MS = 3000 };

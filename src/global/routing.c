@@ -3,7 +3,7 @@
 #include "global/definitions.h"
 #include "global/departures.h"
 #include "ring/regions.h"
-#include "tables/rebuild.h"
+#include "tables/recovery/rebuild.h"
 
 static const struct result done = {.outcome = OUTCOME_DONE};
 

@@ -5,7 +5,7 @@
 #include "global/deletions.h"
 #include "global/departures.h"
 #include "ring/regions.h"
-#include "tables/rebuild.h"
+#include "tables/recovery/rebuild.h"
 
 enum { STORE_MS = 1000, RETRY_MS = 500, REPORT_MS = 1000 };
 /* The peer may be in a later epoch. For so few changes, asking first is not worth the round trip. */

@@ -4,7 +4,7 @@
 #include "base/numbers.h"
 #include "base/sort.h"
 #include "tables/deletion_space.h"
-#include "tables/history.h"
+#include "tables/recovery/history.h"
 #include "tables/programs.h"
 #include "tables/tokens.h"
 

@@ -1,7 +1,7 @@
 #include "http/exposition.h"
 
-#include "base/decimal.h"
-#include "base/utf8.h"
+#include "base/text/decimal.h"
+#include "base/text/utf8.h"
 
 static void add_escaped(struct buffer *output, struct view text, bool is_label) {
     for (size_t at = 0; at < text.size;) {

@@ -1,6 +1,6 @@
 #include "http/fields.h"
 
-#include "base/base64url.h"
+#include "base/text/base64url.h"
 
 struct view http_host_name(struct view host) {
     if (host.size > 0 && host.data[0] == '[') {

@@ -1,7 +1,7 @@
 #include "http/json.h"
 
-#include "base/decimal.h"
-#include "base/utf8.h"
+#include "base/text/decimal.h"
+#include "base/text/utf8.h"
 
 static void add_escaped(struct buffer *output, uint8_t character) {
     static const char digits[] = "0123456789abcdef";

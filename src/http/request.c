@@ -1,6 +1,6 @@
 #include "http/request.h"
 
-#include "base/ascii.h"
+#include "base/text/ascii.h"
 
 enum { BAD_REQUEST = 400, TOO_LARGE = 413, HEAD_TOO_LARGE = 431, WRONG_VERSION = 505 };
 

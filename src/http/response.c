@@ -1,6 +1,6 @@
 #include "http/response.h"
 
-#include "base/decimal.h"
+#include "base/text/decimal.h"
 
 static const struct {
     uint16_t status;

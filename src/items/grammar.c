@@ -1,6 +1,6 @@
 #include "items/grammar.h"
 
-#include "base/ascii.h"
+#include "base/text/ascii.h"
 #include "items/number.h"
 #include "items/text.h"
 

@@ -1,6 +1,6 @@
 #include "items/number.h"
 
-#include "base/decimal.h"
+#include "base/text/decimal.h"
 
 enum { DIGITS_MAX = 38, EXPONENT_MIN = -130, EXPONENT_MAX = 125 };
 enum { SIGN_NEGATIVE = 1, SIGN_ZERO = 2, SIGN_POSITIVE = 3 };

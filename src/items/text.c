@@ -1,6 +1,6 @@
 #include "items/text.h"
 
-#include "base/decimal.h"
+#include "base/text/decimal.h"
 
 struct view text_format(struct arena *arena, const char *pattern, const struct view *pieces, size_t count) {
     struct buffer text = {0};

@@ -1,7 +1,7 @@
 #include "migration/page.h"
 
 #include "base/ensure.h"
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 
 enum { HASH_SEED = 0x5eed, HASH_BITS = 64, DIGIT_BITS = 4, RUN_DIGITS = 5 };
 enum { RUN_OFFSET = 8, RUN_BYTES = PAGE_MARK_BYTES + 8 };

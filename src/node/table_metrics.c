@@ -1,6 +1,6 @@
 #include "node/table_metrics.h"
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "base/heap.h"
 #include "base/numbers.h"
 #include "node/table_series.h"

@@ -1,7 +1,7 @@
 #include "orset/catch_up.h"
 
 #include "base/mutant.h"
-#include "orset/expired.h"
+#include "orset/ttl/expired.h"
 #include "orset/seen.h"
 
 /* ---- the sender ---- */

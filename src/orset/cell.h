@@ -14,8 +14,8 @@
  * writer, which will never write again. So a collection with one coordinator has no resets at all.
  *
  * An increment whose element has expired with the collection starts a new total, and leaves an *expiry reset* for the
- * old totals of other writers. That reset counts only while those totals are hidden (orset/expired.h). If the expiry
- * turns out void, a writer has several totals in the cell, and continues the latest.
+ * old totals of other writers. That reset counts only while those totals are hidden (orset/ttl/expired.h). If the
+ * expiry turns out void, a writer has several totals in the cell, and continues the latest.
  *
  * A field's value may be written with an expiry time. HEXPIRE and HPERSIST leave the value as it is, and add a TTL
  * version whose *target* is that value. The field expires as the latest TTL of its shown value says. A field that has
@@ -31,7 +31,7 @@
 #ifndef GRAMME_ORSET_CELL_H
 #define GRAMME_ORSET_CELL_H
 
-#include "base/fixed.h"
+#include "base/values/fixed.h"
 #include "orset/dot_set.h"
 #include "version/element.h"
 

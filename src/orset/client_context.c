@@ -1,7 +1,7 @@
 #include "orset/client_context.h"
 
 #include "base/limits.h"
-#include "orset/expired.h"
+#include "orset/ttl/expired.h"
 #include "orset/seen.h"
 
 /* A total appears in the context as a vector entry with a reset. The fraction gets a second entry, whose reset

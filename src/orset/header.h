@@ -21,8 +21,8 @@ enum orset_tree {
     ORSET_SCORES,   /* orset/scores.h */
     ORSET_SEEN,     /* orset/seen.h */
     ORSET_DELETED,  /* the elements of the last DEL, until their resets have been written (orset/write.h) */
-    ORSET_EXPIRIES, /* orset/expiries.h */
-    ORSET_EXPIRED,  /* like ORSET_ELEMENTS, for the versions that the TTL hides (orset/expired.h) */
+    ORSET_EXPIRIES, /* orset/ttl/expiries.h */
+    ORSET_EXPIRED,  /* like ORSET_ELEMENTS, for the versions that the TTL hides (orset/ttl/expired.h) */
     ORSET_EXPIRED_SPARE,
     ORSET_TREES,
 };

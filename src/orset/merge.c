@@ -1,7 +1,7 @@
 #include "orset/merge.h"
 
 #include "base/mutant.h"
-#include "orset/expired.h"
+#include "orset/ttl/expired.h"
 #include "orset/removal.h"
 #include "orset/seen.h"
 #include "orset/upkeep.h"

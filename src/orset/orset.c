@@ -1,7 +1,7 @@
 #include "orset/orset.h"
 
-#include "orset/expired.h"
-#include "orset/expiries.h"
+#include "orset/ttl/expired.h"
+#include "orset/ttl/expiries.h"
 #include "orset/scores.h"
 #include "tree/cursor.h"
 

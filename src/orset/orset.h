@@ -34,7 +34,7 @@ struct orset {
     uint64_t elements_read;         /* by orset_read() */
     struct wall_time now;           /* of orset_prepare(); before that it is 0, and no field counts as expired */
     uint64_t expired_count;         /* of the stored fields */
-    struct wall_time hidden_before; /* versions born earlier have expired with the collection (orset/expired.h) */
+    struct wall_time hidden_before; /* versions born earlier have expired with the collection (orset/ttl/expired.h) */
     /* Only the model sets it, to write the registers that stored collections can still have. */
     bool keeps_single_ttl;
     bool is_linearizable;

@@ -1,7 +1,7 @@
 #include "orset/part.h"
 
 #include "base/mutant.h"
-#include "orset/expiries.h"
+#include "orset/ttl/expiries.h"
 #include "orset/merge.h"
 #include "orset/part_values.h"
 #include "orset/upkeep.h"

@@ -1,6 +1,6 @@
 #include "orset/read.h"
 
-#include "orset/expiries.h"
+#include "orset/ttl/expiries.h"
 #include "orset/scores.h"
 #include "tree/cursor.h"
 

@@ -1,7 +1,7 @@
 /* What a collection has as a whole, apart from its context. Every message about a collection carries these registers,
  * and merging them is commutative, associative and idempotent.
  *
- * The TTL is a set of claims (orset/ttl_claims.h). A deadline hides the elements that were born before it. Once all
+ * The TTL is a set of claims (orset/ttl/ttl_claims.h). A deadline hides the elements that were born before it. Once all
  * replicas agree on that, they record those elements as `expired`, by their dots and the time, and drop them.
  *
  * A collection that release 0.3.0 or 0.4.0 stored can have one last-write-wins TTL instead. A write that found it due
@@ -13,7 +13,7 @@
 #define GRAMME_ORSET_REGISTERS_H
 
 #include "orset/dot_set.h"
-#include "orset/ttl_claims.h"
+#include "orset/ttl/ttl_claims.h"
 #include "version/object.h"
 
 /* A write that adds the members again which a set already has takes dots like any other, so that it wins over a
@@ -50,7 +50,7 @@ static inline struct wall_time registers_passed(const struct registers *register
 }
 
 struct ttl_status registers_ttl(const struct registers *registers);
-/* The versions born before this time are hidden (orset/expired.h). */
+/* The versions born before this time are hidden (orset/ttl/expired.h). */
 struct wall_time registers_hidden_before(const struct registers *registers);
 /* Registers with the same next deadline as a single TTL, for a copy without the hidden versions. */
 struct registers registers_without_claims(const struct registers *registers);

@@ -1,6 +1,6 @@
 #include "orset/staged.h"
 
-#include "orset/expired.h"
+#include "orset/ttl/expired.h"
 #include "orset/merge.h"
 #include "orset/scores.h"
 #include "orset/seen.h"

@@ -1,7 +1,7 @@
 #include "orset/update.h"
 
 #include "base/mutant.h"
-#include "orset/expired.h"
+#include "orset/ttl/expired.h"
 #include "orset/seen.h"
 #include "tree/cursor.h"
 

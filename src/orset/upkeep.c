@@ -1,7 +1,7 @@
 #include "orset/upkeep.h"
 
-#include "orset/expired.h"
-#include "orset/expiries.h"
+#include "orset/ttl/expired.h"
+#include "orset/ttl/expiries.h"
 #include "orset/removal.h"
 #include "orset/scores.h"
 #include "orset/seen.h"

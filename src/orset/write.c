@@ -2,13 +2,13 @@
 
 #include "base/mutant.h"
 #include "base/sort.h"
-#include "orset/expired.h"
-#include "orset/expiries.h"
+#include "orset/ttl/expired.h"
+#include "orset/ttl/expiries.h"
 #include "orset/print.h"
 #include "orset/read.h"
 #include "orset/scores.h"
 #include "orset/seen.h"
-#include "orset/write_ttl.h"
+#include "orset/ttl/write_ttl.h"
 #include "tree/cursor.h"
 
 /* What a range context counts for in a step, when a removal makes a piece of it. */

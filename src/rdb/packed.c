@@ -1,6 +1,6 @@
 #include "rdb/packed.h"
 
-#include "base/decimal.h"
+#include "base/text/decimal.h"
 
 struct item {
     struct view string;

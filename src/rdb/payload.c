@@ -1,7 +1,7 @@
 #include "rdb/payload.h"
 
 #include "base/codec.h"
-#include "base/crc64.h"
+#include "base/hashing/crc64.h"
 #include "base/pacer.h"
 #include "rdb/format.h"
 

@@ -1,8 +1,8 @@
 #include "rdb/reader.h"
 
-#include "base/decimal.h"
+#include "base/text/decimal.h"
 #include "base/limits.h"
-#include "base/lzf.h"
+#include "base/compression/lzf.h"
 #include "rdb/format.h"
 #include "rdb/packed.h"
 

@@ -1,6 +1,6 @@
 #include "rdb/value_reader.h"
 
-#include "base/float_text.h"
+#include "base/text/float_text.h"
 #include "rdb/format.h"
 #include "rdb/packed.h"
 #include "rdb/stream_reader.h"

@@ -4,7 +4,7 @@
 #define GRAMME_RING_KEYSPACE_H
 
 #include "base/buffer.h"
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "base/limits.h"
 #include "base/view.h"
 #include "ring/region_options.h"
@@ -92,7 +92,7 @@ static inline bool keyspace_limits_memory(const struct keyspace *keyspace) {
 }
 
 struct keyspace_table {
-    uint64_t version; /* 0: as configured; each change by command makes the next (members/keyspaces.h) */
+    uint64_t version; /* 0: as configured; each change by command makes the next (members/settings/keyspaces.h) */
     struct keyspace keyspaces[LIMIT_KEYSPACES]; /* [0] is the default, prefix empty */
     size_t count;
     uint8_t replicas; /* the N that the default quorums are a majority of; 0: the one that the cluster began with */
@@ -138,7 +138,7 @@ bool keyspace_change_decode(struct view bytes, struct keyspace_change *ret_chang
 const char *keyspace_table_change(struct keyspace_table *table, const struct keyspace_change *change,
                                   uint32_t replicas);
 /* Compares the keyspaces that have the prefix's keys before and after a change. Returns whether those keys need a
- * switch (members/keyspace_switch.h), and then sets the table for its duration. */
+ * switch (members/settings/keyspace_switch.h), and then sets the table for its duration. */
 bool keyspace_table_plan_switch(const struct keyspace_table *before, const struct keyspace_table *after,
                                 struct view prefix, struct keyspace_table *ret_during);
 

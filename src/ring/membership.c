@@ -1,6 +1,6 @@
 #include "ring/membership.h"
 
-#include "base/ascii.h"
+#include "base/text/ascii.h"
 #include "base/codec.h"
 #include "base/ensure.h"
 #include "base/limits.h"

@@ -1,7 +1,7 @@
 /* The membership log: a set of events ordered by (Lamport time, issuer), merged by set union; the ring is a fold of it
  * (ring.h). The first events come from configuration, the cluster's birth; every later Lamport time has one *entry*, a
- * few events that take effect together, which the members have chosen (members/consensus.h). So the greatest Lamport
- * time in a log is its *version*, and of two logs of one cluster one is always the beginning of the other.
+ * few events that take effect together, which the members have chosen (members/paxos/consensus.h). So the greatest
+ * Lamport time in a log is its *version*, and of two logs of one cluster one is always the beginning of the other.
  *
  * Who holds the same events computes the same digest, the same order and the same ring. How owners change:
  *
@@ -17,7 +17,7 @@
 #define GRAMME_RING_MEMBERSHIP_H
 
 #include "base/buffer.h"
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "base/identity.h"
 #include "base/view.h"
 #include "base/codec.h"

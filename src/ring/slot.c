@@ -1,7 +1,7 @@
 #include "ring/slot.h"
 
 #include "base/ensure.h"
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "base/limits.h"
 
 static struct view hashed_part(struct view key) {

@@ -1,6 +1,6 @@
 #include "rocksdb/boot.h"
 
-#include "rocksdb/journal_files.h"
+#include "rocksdb/wal/journal_files.h"
 
 #include <fcntl.h>
 #include <stdio.h>

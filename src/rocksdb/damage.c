@@ -1,7 +1,7 @@
 #include "rocksdb/damage.h"
 
 #include "base/heap.h"
-#include "rocksdb/journal_files.h"
+#include "rocksdb/wal/journal_files.h"
 #include "rocksdb/log_tail.h"
 #include "rocksdb/small_file.h"
 #include "shared/storage.h"

@@ -6,7 +6,7 @@
 #include "base/rng.h"
 #include "rocksdb/backup/snapshots.h"
 #include "rocksdb/backup/staged_checkpoint.h"
-#include "rocksdb/journal.h"
+#include "rocksdb/wal/journal.h"
 #include "rocksdb/rocksdb_leaf.h"
 #include "rocksdb/space/garbage.h"
 #include "rocksdb/space/reclaim.h"

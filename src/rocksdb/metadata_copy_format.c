@@ -1,7 +1,7 @@
 #include "rocksdb/metadata_copy_format.h"
 
 #include "base/codec.h"
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 
 #define HEADER "gramme-metadata 1\n"
 

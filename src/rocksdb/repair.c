@@ -2,7 +2,7 @@
 
 #include "rocksdb/backup/files.h"
 #include "rocksdb/cursor.h"
-#include "rocksdb/journal_files.h"
+#include "rocksdb/wal/journal_files.h"
 #include "rocksdb/metadata_copy.h"
 #include "rocksdb/salvage.h"
 

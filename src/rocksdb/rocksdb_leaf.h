@@ -8,10 +8,10 @@
  *            on disk? --------------------------------------------------------> reads, blocking
  *      take() <---- completions of the port, and wake() ---------------------------+
  *
- * Writes go into a journal of our own (rocksdb/journal.h), which is also where they are found until they are flushed as
- * finished tables (rocksdb/flush.h): RocksDB's log and skip list would cost twice as much. A shard takes one lock for
- * each batch, none for each write. Reads look into the journal and the page cache on the shard's own thread, since a
- * hand-over would cost more than the look.
+ * Writes go into a journal of our own (rocksdb/wal/journal.h), which is also where they are found until they are
+ * flushed as finished tables (rocksdb/flush.h): RocksDB's log and skip list would cost twice as much. A shard takes one
+ * lock for each batch, none for each write. Reads look into the journal and the page cache on the shard's own thread,
+ * since a hand-over would cost more than the look.
  *
  * The first error of a write or an fsync is the last: nothing is written after it, and every batch fails until the
  * database is opened anew. What the kernel did with the pages is unknown by then. A disk without room is no such error
@@ -19,7 +19,7 @@
 #ifndef GRAMME_ROCKSDB_ROCKSDB_LEAF_H
 #define GRAMME_ROCKSDB_ROCKSDB_LEAF_H
 
-#include "base/disk_space.h"
+#include "base/load/disk_space.h"
 #include "store/leaf.h"
 
 struct rocksdb_leaf;

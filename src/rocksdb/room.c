@@ -1,7 +1,7 @@
 #include "rocksdb/room.h"
 
 #include "base/numbers.h"
-#include "rocksdb/journal_files.h"
+#include "rocksdb/wal/journal_files.h"
 #include "rocksdb/space/compaction.h"
 
 #include <dirent.h>

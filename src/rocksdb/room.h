@@ -1,4 +1,4 @@
-/* How much space the disk has, and how much of it the engine needs (base/disk_space.h).
+/* How much space the disk has, and how much of it the engine needs (base/load/disk_space.h).
  *
  * The engine's reserve covers a flush of the WAL, the largest compaction, and the large values that a collection
  * rewrites. RocksDB's own compactions are paused while they might not fit. Collections (space/collection.h) go on,

@@ -1,6 +1,6 @@
 #include "rocksdb/small_file.h"
 
-#include "rocksdb/journal_files.h"
+#include "rocksdb/wal/journal_files.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,6 +1,6 @@
 #include "rocksdb/summary_file.h"
 
-#include "rocksdb/journal_frame.h"
+#include "rocksdb/wal/journal_frame.h"
 #include "rocksdb/small_file.h"
 #include "store/summary_log.h"
 

@@ -5,7 +5,7 @@
 #ifndef GRAMME_ROCKSDB_SUMMARY_FILE_H
 #define GRAMME_ROCKSDB_SUMMARY_FILE_H
 
-#include "rocksdb/journal.h"
+#include "rocksdb/wal/journal.h"
 
 struct summary_file {
     size_t bytes;           /* up to the end of its last valid piece */

@@ -1,6 +1,6 @@
 #include "script/function_table.h"
 
-#include "base/ascii.h"
+#include "base/text/ascii.h"
 #include "base/name_index.h"
 #include "base/sort.h"
 

@@ -1,5 +1,5 @@
-/* The function libraries of a cluster, encoded as one cluster table (members/cluster_table.h). The table lists what
- * each library has registered, so that a node can find a function without running any Lua.
+/* The function libraries of a cluster, encoded as one cluster table (members/tables/cluster_table.h). The table lists
+ * what each library has registered, so that a node can find a function without running any Lua.
  *
  *      table:     library...                            in the order in which they were loaded
  *      library:   u8 format, sized name, sized code, digest of the code, sized (function...)

@@ -1,6 +1,6 @@
 #include "script/library_cache.h"
 
-#include "script/own_libraries.h"
+#include "script/libraries/own_libraries.h"
 #include "script/registration.h"
 #include "script/sandbox.h"
 

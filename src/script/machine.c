@@ -1,6 +1,6 @@
 #include "script/machine.h"
 
-#include "script/libraries.h"
+#include "script/libraries/libraries.h"
 #include "script/string_interning.h"
 #include "wire/limit_errors.h"
 

@@ -1,8 +1,8 @@
 #include "script/registration.h"
 
-#include "script/libraries.h"
+#include "script/libraries/libraries.h"
 #include "script/machine.h"
-#include "script/own_libraries.h"
+#include "script/libraries/own_libraries.h"
 #include "script/reply.h"
 
 /* The stack slots of register_function(), once named arguments are unpacked. */

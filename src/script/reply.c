@@ -1,8 +1,8 @@
 #include "script/reply.h"
 
-#include "base/float_text.h"
+#include "base/text/float_text.h"
 #include "base/limits.h"
-#include "script/libraries.h"
+#include "script/libraries/libraries.h"
 #include "script/machine.h"
 #include "wire/resp/resp_writer.h"
 

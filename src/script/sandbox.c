@@ -1,8 +1,8 @@
 #include "script/sandbox.h"
 
-#include "script/libraries.h"
+#include "script/libraries/libraries.h"
 #include "script/machine.h"
-#include "script/own_libraries.h"
+#include "script/libraries/own_libraries.h"
 
 #include <lualib.h>
 

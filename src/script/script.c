@@ -1,10 +1,10 @@
 #include "script/script.h"
 
-#include "base/hash.h"
-#include "base/sha1.h"
+#include "base/hashing/hash.h"
+#include "base/hashing/sha1.h"
 #include "script/library_cache.h"
 #include "script/machine.h"
-#include "script/own_libraries.h"
+#include "script/libraries/own_libraries.h"
 #include "script/reply.h"
 #include "script/sandbox.h"
 #include "wire/resp/resp_writer.h"

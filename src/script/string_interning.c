@@ -1,6 +1,6 @@
 #include "script/string_interning.h"
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "script/machine.h"
 
 enum {

@@ -3,7 +3,7 @@
 #ifndef GRAMME_SERVER_INFORMATION_H
 #define GRAMME_SERVER_INFORMATION_H
 
-#include "server/loop.h"
+#include "server/loop/loop.h"
 
 /* Appends "name:value\r\n" lines of the section. On any loop's thread. */
 void information_describe(const struct node *node, const struct keyspace *default_keyspace, struct view section,

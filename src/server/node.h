@@ -4,9 +4,9 @@
 #define GRAMME_SERVER_NODE_H
 
 #include "base/identity.h"
-#include "base/memory_budget.h"
-#include "server/config.h"
-#include "server/mail.h"
+#include "base/load/memory_budget.h"
+#include "server/config/config.h"
+#include "server/loop/mail.h"
 
 #include <stdatomic.h>
 
@@ -17,7 +17,7 @@ struct password_thread;
 struct self_check;
 struct watch;
 
-/* To the operator of a node whose data is older than other nodes remember (members/witness.h). */
+/* To the operator of a node whose data is older than other nodes remember (members/gossip/witness.h). */
 #define ROLLED_BACK_ADVICE                                                                                             \
     "move the data folder aside and create the file " CONFIG_NEW_NODE_FILE " in a new one, so that the node copies "   \
     "its data from the other replicas; or, to use the older data anyway, set 'accept-older-data yes-i-know' for one "  \
@@ -74,7 +74,7 @@ struct node {
     _Atomic bool is_backing_up;
     _Atomic uint32_t backups;   /* that were begun */
     _Atomic uint32_t standing;  /* enum shard_standing, as the first loop's shard has found it */
-    _Atomic int64_t cache_room; /* as the first loop last saw it (server/cache_budget.h) */
+    _Atomic int64_t cache_room; /* as the first loop last saw it (server/storage/cache_budget.h) */
     struct memory_budget memory_budget;
     _Atomic bool memory_is_short; /* the first loop saw it at its limit */
     _Atomic uint64_t troubles;    /* wire/health/troubles.h, as the first loop knows them */

@@ -2,7 +2,7 @@
 #ifndef GRAMME_SERVER_SERVER_H
 #define GRAMME_SERVER_SERVER_H
 
-#include "server/config.h"
+#include "server/config/config.h"
 
 /* The latest version of the protocol that this program speaks with peers (wire/message.h), where it is not that of the
  * library. */

@@ -42,7 +42,7 @@ void leaf_batch_delete(struct leaf_batch *batch, enum leaf_family family, struct
 struct leaf_entry {
     enum leaf_family family;
     bool is_delete;
-    bool is_patch; /* only in a WAL segment (rocksdb/patch_chain.h) */
+    bool is_patch; /* only in a WAL segment (rocksdb/wal/patch_chain.h) */
     struct view key;
     struct view value;
 };

@@ -1,7 +1,7 @@
 #include "store/memory_table.h"
 
 #include "base/codec.h"
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "base/heap.h"
 #include "base/sort.h"
 #include "store/leaf.h"

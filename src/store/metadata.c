@@ -302,8 +302,9 @@ static void put_refill_cause(struct survey *survey, const struct store_opening *
     delete_for_shards(&survey->changes, "cause", stored_shards, survey->cause_shards);
 }
 
-/* A crash loses writes only in keyspaces that the stored tables do not sync (members/keyspaces.h). Those keys stay in
- * doubt until every shard has settled its doubt, even if the keyspaces change and the node restarts meanwhile. */
+/* A crash loses writes only in keyspaces that the stored tables do not sync (members/settings/keyspaces.h). Those keys
+ * stay in doubt until every shard has settled its doubt, even if the keyspaces change and the node restarts meanwhile.
+ */
 static void find_unsynced_keys(struct survey *survey, const struct keyspace_table *configured) {
     struct store_birth *birth = &survey->birth;
     unsynced_keys_init_none(&birth->unsynced);

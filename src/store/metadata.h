@@ -3,32 +3,31 @@
  *      "clean"             present only after a clean stop; the next start removes it: the number of the stop
  *      "clock" | shard     the bound that the shard's hybrid clock promised not to pass
  *      "fence" | shard     the greatest fence that the shard has put on what it sent (replica/label.h)
- *      "proto" | shard     the cluster version (members/cluster_version.h)
+ *      "proto" | shard     the cluster version (members/membership/cluster_version.h)
  *      "keysp" | shard     the table of keyspaces that the shard writes under; version 0 is the configured one
- *                          (members/keyspaces.h)
- *      "flush" | shard     the floor of the last flush of all databases (members/flush.h)
+ *                          (members/settings/keyspaces.h)
+ *      "flush" | shard     the floor of the last flush of all databases (members/settings/flush.h)
  *      "floor" | shard     the greater ones of single databases (version/floors.h)
  *      "evict" | shard     the greatest eviction horizon; "hrzns" | shard has their list (replica/cache/horizons.h)
- *      "peers" | shard     what other members told of their stores (members/witness.h)
+ *      "peers" | shard     what other members told of their stores (members/gossip/witness.h)
  *      "quiet" | shard     when the shard's last incident ended (shared/incidents.h)
  *      "doubt" | shard     present while the shard may lack data (ring/doubt.h)
  *      "cause" | shard     beside a doubt of all data: its enum refill_cause, one byte. Without it the cause is damage
- *      "data loss"         the latest loss of all replicas, and the latest that was acknowledged (members/data_loss.h)
- *      "unsynced"          the run that wrote it (8 bytes), and the keys that were in doubt when that run began, as a
- *                          table of keyspaces (ring/unsynced_keys.h)
- *      "tree+" | shard     the shard's last note in the summary log (store/summary_log.h)
- *      "tree" | partition  a Merkle tree that release 0.2.0 saved; a start deletes it
+ *      "data loss"         the latest loss of all replicas, and the latest that was acknowledged
+ * (members/gossip/data_loss.h) "unsynced"          the run that wrote it (8 bytes), and the keys that were in doubt
+ * when that run began, as a table of keyspaces (ring/unsynced_keys.h) "tree+" | shard     the shard's last note in the
+ * summary log (store/summary_log.h) "tree" | partition  a Merkle tree that release 0.2.0 saved; a start deletes it
  *      "identity"          whose data this is: format, node, cluster
  *      "collections"       unused; releases 0.4.0 to 0.6.0 wrote it into a new store
- *      "migrating"         present while `gramme migrate` has not finished (server/old_data.h)
- *      "membership"        the membership log, as the node's first shard knows it, and more (members/roster.h)
- *      "promise"           what the node promised as an acceptor (members/consensus.h)
+ *      "migrating"         present while `gramme migrate` has not finished (server/storage/old_data.h)
+ *      "membership"        the membership log, as the node's first shard knows it, and more
+ * (members/membership/roster.h) "promise"           what the node promised as an acceptor (members/paxos/consensus.h)
  *      "exclusion"         the members that the last forced removal was about (admin/forced_removal.h)
- *      "users"             the table of users, once it was changed (members/users.h)
+ *      "users"             the table of users, once it was changed (members/tables/users.h)
  *      "users promise"     as "promise", of that table
- *      "setting table", "setting promise", "function table", "function promise"    likewise (members/cluster_table.h)
- *      "rolled back"       present once others have said so of this store (members/witness.h)
- *      "runs"              the processes that ran on this store (version/lineage.h)
+ *      "setting table", "setting promise", "function table", "function promise"    likewise
+ * (members/tables/cluster_table.h) "rolled back"       present once others have said so of this store
+ * (members/gossip/witness.h) "runs"              the processes that ran on this store (version/lineage.h)
  *
  * A shard and a partition are 2 bytes, big-endian; the clock's bound, the fence and the number of a stop 8,
  * little-endian. A damaged record keeps the node from starting, unless its key begins with "tree". */

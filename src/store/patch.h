@@ -1,5 +1,5 @@
 /* A patch turns one version of a record into the next. A write of one element changes a few bytes in each of several
- * tree nodes, and the WAL logs those changes instead of the nodes (rocksdb/patch_chain.h).
+ * tree nodes, and the WAL logs those changes instead of the nodes (rocksdb/wal/patch_chain.h).
  *
  *      patch = step*
  *      step  = sized new bytes, varint offset, varint length      the new bytes, then that range of the base */

@@ -3,7 +3,7 @@
 #ifndef GRAMME_STORE_SEAL_H
 #define GRAMME_STORE_SEAL_H
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 
 #include <endian.h>
 

@@ -9,7 +9,7 @@
 #define GRAMME_STORE_SNAPSHOT_PAGE_H
 
 #include "base/codec.h"
-#include "base/compress.h"
+#include "base/compression/compress.h"
 #include "store/leaf.h"
 
 /* The values are sent. */

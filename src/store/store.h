@@ -7,8 +7,8 @@
 #ifndef GRAMME_STORE_STORE_H
 #define GRAMME_STORE_STORE_H
 
-#include "base/disk_space.h"
-#include "base/hash.h"
+#include "base/load/disk_space.h"
+#include "base/hashing/hash.h"
 #include "ring/unsynced_keys.h"
 #include "shared/storage.h"
 #include "shared/summary.h"
@@ -84,36 +84,36 @@ void store_statistics(const struct store *store, struct store_statistics *ret_st
 /* Node-wide metadata, blocking, at start and clean stop: the clock bound to begin above, the clean-stop mark (present
  * only after a clean stop; start removes it before it returns), the format. */
 struct store_birth {
-    struct node_id node;               /* whose store it is, unless it is new */
-    struct cluster_id cluster;         /* likewise */
-    struct hybrid_time clock_floor;    /* greatest bound that any shard remembered */
-    struct keyspace_table keyspaces;   /* the latest that any shard remembered; version 0: none */
-    struct floors flush_floor;         /* the greatest of each that any shard remembered (members/flush.h) */
-    struct hybrid_time horizon;        /* the greatest eviction horizon of any shard (replica/cache/horizons.h) */
-    struct buffer incidents;           /* sized records (shared/incidents.h); an empty one is a loss; owned */
-    struct buffer horizon_lists;       /* the horizons by keyspace, as a sized list for each shard; owned */
-    uint64_t fence_floor;              /* greatest fence that any shard remembered; 0: none */
-    bool is_new;                       /* nothing was ever stored here */
-    uint64_t cluster_version;          /* the greatest that a shard has stored; 0: none has */
-    bool was_clean;                    /* the last run stopped cleanly */
-    bool doubts_all;                   /* new, or not filled since it was: any record may be missing */
-    enum refill_cause refill_cause;    /* of `doubts_all` */
-    bool doubts_unsynced;              /* so may what was not synced: the last stop was not clean, or an earlier one */
-    struct unsynced_keys unsynced;     /* the keys that `doubts_unsynced` applies to */
-    struct partition_set damaged;      /* any record of these partitions may be missing */
-    struct partition_set unverified;   /* ring/doubt.h */
-    bool is_rolled_back;               /* found so by an earlier process, and not accepted since: refuse */
-    bool is_foreign;                   /* belongs to another node or cluster: refuse */
-    struct lineage lineage;            /* the processes that ran on it, this one the last */
-    struct buffer witnessed;           /* what its shards remembered of others' stores (members/witness.h); owned */
-    struct buffer membership;          /* the log (ring/membership.h); empty: none was kept yet; owned */
-    struct buffer promise;             /* of this node as an acceptor (members/consensus.h); owned */
-    struct buffer tables[TABLE_COUNT]; /* with their versions (members/cluster_table.h); owned */
+    struct node_id node;             /* whose store it is, unless it is new */
+    struct cluster_id cluster;       /* likewise */
+    struct hybrid_time clock_floor;  /* greatest bound that any shard remembered */
+    struct keyspace_table keyspaces; /* the latest that any shard remembered; version 0: none */
+    struct floors flush_floor;       /* the greatest of each that any shard remembered (members/settings/flush.h) */
+    struct hybrid_time horizon;      /* the greatest eviction horizon of any shard (replica/cache/horizons.h) */
+    struct buffer incidents;         /* sized records (shared/incidents.h); an empty one is a loss; owned */
+    struct buffer horizon_lists;     /* the horizons by keyspace, as a sized list for each shard; owned */
+    uint64_t fence_floor;            /* greatest fence that any shard remembered; 0: none */
+    bool is_new;                     /* nothing was ever stored here */
+    uint64_t cluster_version;        /* the greatest that a shard has stored; 0: none has */
+    bool was_clean;                  /* the last run stopped cleanly */
+    bool doubts_all;                 /* new, or not filled since it was: any record may be missing */
+    enum refill_cause refill_cause;  /* of `doubts_all` */
+    bool doubts_unsynced;            /* so may what was not synced: the last stop was not clean, or an earlier one */
+    struct unsynced_keys unsynced;   /* the keys that `doubts_unsynced` applies to */
+    struct partition_set damaged;    /* any record of these partitions may be missing */
+    struct partition_set unverified; /* ring/doubt.h */
+    bool is_rolled_back;             /* found so by an earlier process, and not accepted since: refuse */
+    bool is_foreign;                 /* belongs to another node or cluster: refuse */
+    struct lineage lineage;          /* the processes that ran on it, this one the last */
+    struct buffer witnessed;  /* what its shards remembered of others' stores (members/gossip/witness.h); owned */
+    struct buffer membership; /* the log (ring/membership.h); empty: none was kept yet; owned */
+    struct buffer promise;    /* of this node as an acceptor (members/paxos/consensus.h); owned */
+    struct buffer tables[TABLE_COUNT];         /* with their versions (members/tables/cluster_table.h); owned */
     struct buffer table_promises[TABLE_COUNT]; /* as `promise`, of those tables; owned */
     struct buffer exclusion;                   /* admin/forced_removal.h; empty: none; owned */
-    struct buffer data_loss;                   /* the report of lost data (members/data_loss.h); empty: none; owned */
-    struct buffer redo_records;                /* a u16 partition and a sized piece each (replica/redo_log.h); owned */
-    struct summaries summaries;                /* owned */
+    struct buffer data_loss;    /* the report of lost data (members/gossip/data_loss.h); empty: none; owned */
+    struct buffer redo_records; /* a u16 partition and a sized piece each (replica/redo_log.h); owned */
+    struct summaries summaries; /* owned */
 };
 /* Whose store it should be, and who opens it. */
 struct store_opening {

@@ -12,7 +12,7 @@
 #include "base/mutant.h"
 #include "items/evaluate.h"
 #include "tables/deletion_space.h"
-#include "tables/history.h"
+#include "tables/recovery/history.h"
 #include "tables/stamps.h"
 #include "tables/tokens.h"
 

@@ -2,10 +2,10 @@
 
 #include "items/number.h"
 #include "items/text.h"
-#include "tables/history.h"
-#include "tables/rebuild.h"
-#include "tables/records.h"
-#include "tables/shards.h"
+#include "tables/recovery/history.h"
+#include "tables/recovery/rebuild.h"
+#include "tables/streams/records.h"
+#include "tables/streams/shards.h"
 #include "tables/stamps.h"
 
 enum { OUTBOX_BYTES_MAX = 64 * 1024 * 1024, WRITE_UNIT_BYTES = 1024 };

@@ -6,7 +6,7 @@
 #define GRAMME_TABLES_BUCKET_H
 
 #include "core/api.h"
-#include "tables/tally.h"
+#include "tables/growth/tally.h"
 
 /* The first byte of every program's reply. The values are sent. */
 enum bucket_status {

@@ -3,7 +3,7 @@
 #include "base/heap.h"
 #include "ring/regions.h"
 #include "tables/invariants.h"
-#include "tables/rebuild.h"
+#include "tables/recovery/rebuild.h"
 
 /* It must be far shorter than the life of the markers of a deleted table. */
 enum { CACHE_MS = 10 * 60 * 1000 };

@@ -2,11 +2,11 @@
  * is finished only after all have, so any shard can take up a change at any point. */
 #include "tables/jobs.h"
 
-#include "tables/holds.h"
-#include "tables/local_repair.h"
-#include "tables/rebuild.h"
-#include "tables/remnant.h"
-#include "tables/snapshot.h"
+#include "tables/recovery/holds.h"
+#include "tables/recovery/local_repair.h"
+#include "tables/recovery/rebuild.h"
+#include "tables/streams/remnant.h"
+#include "tables/recovery/snapshot.h"
 
 /* It must be far longer than a definition stays in a cache (catalogue.c). */
 enum { MARKER_MS = 24 * 60 * 60 * 1000 };

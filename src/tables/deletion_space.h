@@ -1,14 +1,15 @@
 /* Items can be deleted on full disks, but a deletion takes space before a compaction frees any: it rewrites nodes of
  * the bucket's tree, and a stream with old images and the history each store a copy of the item. Deletions therefore
- * use the disks' last reserve (base/disk_space.h). They are paced, so that compactions keep up, and they pause while
- * the engine still has room to work. Tables can be deleted even then, and so can large items of which no copy is kept.
+ * use the disks' last reserve (base/load/disk_space.h). They are paced, so that compactions keep up, and they pause
+ * while the engine still has room to work. Tables can be deleted even then, and so can large items of which no copy is
+ * kept.
  *
  * The sender marks a program that only deletes with OPERATION_ALLOWS_OOM. If the program is refused for lack of space,
  * task_submit() repeats it until the task's deadline. */
 #ifndef GRAMME_TABLES_DELETION_SPACE_H
 #define GRAMME_TABLES_DELETION_SPACE_H
 
-#include "base/copy_space.h"
+#include "base/load/copy_space.h"
 #include "tables/bucket.h"
 
 struct deletion_size {

@@ -1,8 +1,8 @@
 #include "tables/invariants.h"
 
 #include "base/ensure.h"
-#include "tables/holds.h"
-#include "tables/rebuild.h"
+#include "tables/recovery/holds.h"
+#include "tables/recovery/rebuild.h"
 
 static void check_directory(const struct table *old, const struct table *new) {
     ENSURE(table_primary(new)->id == table_primary(old)->id && new->bucket_count == old->bucket_count);

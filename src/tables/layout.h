@@ -6,15 +6,15 @@
  *     of a local index   'L', u8 index, hash, index keys, primary keys     the whole item
  *     of a global index  'I', hash, index keys, primary keys               the projected item
  *     expiry             'E', time in seconds, the name of the item        1
- *     stream record      'R', time at which the stream began, sequence     tables/records.h
- *     outbox entry       'O', sequence                                     tables/records.h
- *     history            'P', epoch, time, the name of the item            1, the old item (tables/history.h)
+ *     stream record      'R', time at which the stream began, sequence     tables/streams/records.h
+ *     outbox entry       'O', sequence                                     tables/streams/records.h
+ *     history            'P', epoch, time, the name of the item            1, the old item (tables/recovery/history.h)
  *     delivered          'D', source bucket                                the next sequence that it will take
- *     copy               'C'                                               odd while open, else even (tables/copy.h)
- *     marker             'M', the name of a removed or undone row          1, or the time of the undone change
- *     piece              'M~', the name of its first row, digest           staged rows (tables/copy.h)
- *     dirty              'T', the name of a row to copy again              1 (tables/split.h)
- *     stream shard       'Q', time at which the stream began, opening time tables/shards.h
+ *     copy               'C'                                               odd while open, else even
+ * (tables/recovery/copy.h) marker             'M', the name of a removed or undone row          1, or the time of the
+ * undone change piece              'M~', the name of its first row, digest           staged rows
+ * (tables/recovery/copy.h) dirty              'T', the name of a row to copy again              1
+ * (tables/growth/split.h) stream shard       'Q', time at which the stream began, opening time tables/streams/shards.h
  *     stamp              'H', the name of the item without its 'I'         tables/stamps.h
  *     change             'F', sequence, the name of the item               the time of the write in ms
  *     tombstone          'G', epoch, the name of the item                  1
@@ -28,7 +28,7 @@
 #ifndef GRAMME_TABLES_LAYOUT_H
 #define GRAMME_TABLES_LAYOUT_H
 
-#include "tables/directory.h"
+#include "tables/growth/directory.h"
 #include "types/rows.h"
 
 enum row_kind {

@@ -4,7 +4,7 @@
 #include "items/text.h"
 #include "ring/slot.h"
 #include "tables/deletion_space.h"
-#include "tables/split.h"
+#include "tables/growth/split.h"
 
 struct operation program_operation(enum table_program program, struct view text, const struct view *keys,
                                    size_t key_count, struct arena *arena) {

@@ -4,9 +4,9 @@
 #ifndef GRAMME_TABLES_PROGRAMS_H
 #define GRAMME_TABLES_PROGRAMS_H
 
-#include "base/copy_space.h"
+#include "base/load/copy_space.h"
 #include "items/expression.h"
-#include "tables/outbox.h"
+#include "tables/indexes/outbox.h"
 
 enum table_program {
     PROGRAM_ACTIONS = 8,

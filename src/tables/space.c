@@ -3,7 +3,7 @@
 #include "base/numbers.h"
 #include "items/text.h"
 #include "ring/regional_key.h"
-#include "tables/growth.h"
+#include "tables/growth/growth.h"
 #include "wire/links/space_message.h"
 
 /* ---- targets and their room ---- */

@@ -1,5 +1,5 @@
-/* Applies the rules of base/copy_space.h to tables. The *targets* of a table are the buckets that its unfinished copies
- * write to, and the disks that count are those of their replicas in every region (core_copy_room()).
+/* Applies the rules of base/load/copy_space.h to tables. The *targets* of a table are the buckets that its unfinished
+ * copies write to, and the disks that count are those of their replicas in every region (core_copy_room()).
  *
  * The expiry rows of a new TTL are not a copy. They are how that table frees space, so they must not wait for any. */
 #ifndef GRAMME_TABLES_SPACE_H

@@ -2,8 +2,8 @@
 
 #include "base/mutant.h"
 #include "base/numbers.h"
-#include "tables/history.h"
-#include "tables/rebuild.h"
+#include "tables/recovery/history.h"
+#include "tables/recovery/rebuild.h"
 
 enum { STEP_ROWS = 256 };
 

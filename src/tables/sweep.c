@@ -1,11 +1,11 @@
 #include "tables/sweep.h"
 
 #include "ring/regional_key.h"
-#include "tables/growth.h"
+#include "tables/growth/growth.h"
 #include "tables/jobs.h"
-#include "tables/rebuild.h"
-#include "tables/remnant.h"
-#include "tables/strays.h"
+#include "tables/recovery/rebuild.h"
+#include "tables/streams/remnant.h"
+#include "tables/recovery/strays.h"
 #include "tables/tokens.h"
 
 enum { TABLES_PER_PAGE = 64, CATALOGUE_ID = 0, REPORTS_BYTES_MAX = 32 * 1024 };

@@ -1,7 +1,7 @@
 #include "tables/table.h"
 
 #include "items/text.h"
-#include "tables/streams.h"
+#include "tables/streams/streams.h"
 #include "wire/tagged.h"
 
 /* Format 2 adds keys of several attributes and retired ids. Format 3 is that of a table that grows, and format 4 that

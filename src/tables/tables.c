@@ -3,9 +3,9 @@
 #include "base/heap.h"
 #include "base/numbers.h"
 #include "items/text.h"
-#include "tables/growth.h"
+#include "tables/growth/growth.h"
 #include "tables/jobs.h"
-#include "tables/strays.h"
+#include "tables/recovery/strays.h"
 
 enum { UPKEEPS_MAX = 32, STEPS_PER_TURN = 16, BULK_STEPS_PER_TURN = 4 };
 /* One bucket at a time does bulk work, and one more for so much expiry credit (tables/programs.h). */

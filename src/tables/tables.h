@@ -17,7 +17,7 @@
 #define GRAMME_TABLES_TABLES_H
 
 #include "tables/catalogue.h"
-#include "tables/delivery.h"
+#include "tables/indexes/delivery.h"
 #include "tables/programs.h"
 #include "tables/sweep.h"
 

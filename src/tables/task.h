@@ -6,7 +6,7 @@
  *                        v
  *     task_start() --> READY --> running --> finished
  *                        ^         |
- *                        +- WAITS -+  for results, for the next tick, or for a slice (base/run_queue.h)
+ *                        +- WAITS -+  for results, for the next tick, or for a slice (base/load/run_queue.h)
  *
  * Other steps of the shard run while a task waits, so it must keep nothing in the shard's scratch memory. A large
  * operation is *blocked* until it has its memory (task_memory.h), and fails with OUTCOME_BUSY if that takes too long.
@@ -14,10 +14,10 @@
 #ifndef GRAMME_TABLES_TASK_H
 #define GRAMME_TABLES_TASK_H
 
-#include "base/copy_space.h"
+#include "base/load/copy_space.h"
 #include "base/list.h"
-#include "base/memory_budget.h"
-#include "base/run_queue.h"
+#include "base/load/memory_budget.h"
+#include "base/load/run_queue.h"
 #include "core/api.h"
 
 struct task;

@@ -1,6 +1,6 @@
 #include "tls/names.h"
 
-#include "base/ascii.h"
+#include "base/text/ascii.h"
 
 #include <stdio.h>
 

@@ -1,6 +1,6 @@
 #include "tree/tree.h"
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "tree/path.h"
 #include "tree/pointer.h"
 #include "tree/records.h"

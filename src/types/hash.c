@@ -1,5 +1,5 @@
 /* Hashes. Each field is an element of its own, so concurrent writes to different fields are all kept. */
-#include "base/float_text.h"
+#include "base/text/float_text.h"
 #include "base/limits.h"
 #include "types/commands.h"
 #include "types/random.h"
@@ -70,7 +70,7 @@ static void type_hsetnx(struct type_call *call) {
     }
 }
 
-/* GRAMME.HSET key field value, with a context. front/commands/versions.c builds the client's reply. */
+/* GRAMME.HSET key field value, with a context. front/commands/strings/versions.c builds the client's reply. */
 static void type_gramme_hset(struct type_call *call) {
     struct collection *hash = open_hash(call);
     if (hash == NULL) {

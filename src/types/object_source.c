@@ -1,6 +1,6 @@
 /* The element source for a collection that is stored in one object. Opening it decodes every element into an array in
  * dot order, which is its storage order. The array is sorted by name or score at most once, when a command needs it. */
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "types/collection.h"
 
 struct object_source {

@@ -1,8 +1,8 @@
 #include "types/recipe.h"
 
 #include "types/fill.h"
-#include "types/sorted_set.h"
-#include "types/stream_groups.h"
+#include "types/sorted_sets/sorted_set.h"
+#include "types/streams/stream_groups.h"
 #include "wire/transactions/script_message.h"
 #include "wire/transactions/transfer_message.h"
 #include "types/sort.h"

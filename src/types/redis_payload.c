@@ -7,7 +7,7 @@
 #include "rdb/value_reader.h"
 #include "rdb/writer.h"
 #include "types/list_position.h"
-#include "types/stream_groups.h"
+#include "types/streams/stream_groups.h"
 
 static const enum value_type value_types[] = {
     [RDB_STRING] = VALUE_STRING,    [RDB_LIST] = VALUE_ITEM,  [RDB_SET] = VALUE_MEMBER,

@@ -1,6 +1,6 @@
 #include "types/scan.h"
 
-#include "base/pattern.h"
+#include "base/text/pattern.h"
 #include "types/encoding.h"
 
 enum { SCAN_COUNT_DEFAULT = 10 };

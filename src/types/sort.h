@@ -1,5 +1,5 @@
 /* The options of SORT. A key's coordinator sorts by the elements themselves. Patterns name other keys, so the client's
- * node handles a command that has any (front/commands/sort_patterns.c). */
+ * node handles a command that has any (front/commands/collections/sort_patterns.c). */
 #ifndef GRAMME_TYPES_SORT_H
 #define GRAMME_TYPES_SORT_H
 

@@ -16,7 +16,7 @@
 #ifndef GRAMME_TYPES_TYPE_CALL_H
 #define GRAMME_TYPES_TYPE_CALL_H
 
-#include "base/float_text.h"
+#include "base/text/float_text.h"
 #include "base/rng.h"
 #include "types/collection.h"
 #include "wire/resp/command_info.h"

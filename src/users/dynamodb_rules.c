@@ -1,6 +1,6 @@
 #include "users/dynamodb_rules.h"
 
-#include "base/pattern.h"
+#include "base/text/pattern.h"
 #include "users/words.h"
 
 /* A misspelt rule must be refused: -dynamodb|deletetabel would otherwise deny nothing. */

@@ -1,7 +1,7 @@
 #include "users/password.h"
 
-#include "base/ascii.h"
-#include "base/decimal.h"
+#include "base/text/ascii.h"
+#include "base/text/decimal.h"
 #include "users/words.h"
 
 bool hexadecimal_read(struct view text, uint8_t *ret_bytes, size_t size) {

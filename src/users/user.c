@@ -1,7 +1,7 @@
 #include "users/user.h"
 
-#include "base/decimal.h"
-#include "base/hash.h"
+#include "base/text/decimal.h"
+#include "base/hashing/hash.h"
 #include "users/access_key.h"
 #include "users/password.h"
 #include "users/words.h"

@@ -45,7 +45,7 @@ static inline bool rule_is_selector(struct view rule) {
     return rule.size > 0 && rule.data[0] == '(' && rule.data[rule.size - 1] == ')';
 }
 
-/* Identifies the user's limit in base/rate_limiter.h. */
+/* Identifies the user's limit in base/load/rate_limiter.h. */
 uint64_t user_limit_id(struct view name);
 
 /* What a user may do with keys that match a pattern. */

@@ -30,7 +30,7 @@
 #ifndef GRAMME_VERSION_BIT_HISTORY_H
 #define GRAMME_VERSION_BIT_HISTORY_H
 
-#include "base/bits.h"
+#include "base/values/bits.h"
 #include "version/object.h"
 
 enum { BIT_HISTORY_ENTRIES = 1024, BIT_HISTORY_BURST = 15 * 1024 };

@@ -13,7 +13,7 @@
 #define GRAMME_VERSION_CONTEXT_H
 
 #include "base/arena.h"
-#include "base/fixed.h"
+#include "base/values/fixed.h"
 #include "version/clock.h"
 #include "version/dot.h"
 

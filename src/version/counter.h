@@ -5,7 +5,7 @@
  * rule of its own: of one actor the later sum stays. What a key counts is the sum of its counters, on top of the
  * number that a plain SET left (fixed_of_text() decides what is a number).
  *
- * Sums are fixed-point numbers (base/fixed.h), because floating-point additions would depend on their order.
+ * Sums are fixed-point numbers (base/values/fixed.h), because floating-point additions would depend on their order.
  *
  *      bytes of a counter      u64 whole part, [u64 fraction]      a fraction is not 0, and needs the extended format
  *

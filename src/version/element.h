@@ -6,14 +6,14 @@
  * fractions of one element. Only a migration or a restore reads them (migration/elements.h).
  *
  *      bytes of an element     varint size of the name, name, contents
- *      bytes of a counter      u64 sum, u8 which part of the numbers it sums (base/fixed.h), name
+ *      bytes of a counter      u64 sum, u8 which part of the numbers it sums (base/values/fixed.h), name
  *
  * All elements share the key's TTL: the latest of their expiry registers applies to those that were written before its
  * deadline or before it was set. An element that had expired by the time it was set stays expired. */
 #ifndef GRAMME_VERSION_ELEMENT_H
 #define GRAMME_VERSION_ELEMENT_H
 
-#include "base/fixed.h"
+#include "base/values/fixed.h"
 #include "version/object.h"
 
 enum { ELEMENT_PATIENCE_MS = 2 * CLOCK_SKEW_LIMIT_MS };

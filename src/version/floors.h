@@ -1,4 +1,5 @@
-/* When each database was flushed last (members/flush.h): of its keys, what was stamped at or below its *floor* is gone.
+/* When each database was flushed last (members/settings/flush.h): of its keys, what was stamped at or below its *floor*
+ * is gone.
  *
  * Floors only rise, each on its own, so whoever hears of others' keeps the greater of each; in whatever order and by
  * whatever way they come, all end with the same. */

@@ -8,7 +8,8 @@
  * events of the reserved actor F. That tells a context or a backup from before a fold apart from a later one.
  *
  * A fold is safe only if every write that is still to come has seen all of these counters or none, and no other fold
- * of them is under way. repair/reaper.h proves that first, and fold_outdates_context() covers clients' contexts. */
+ * of them is under way. repair/purge/reaper.h proves that first, and fold_outdates_context() covers clients' contexts.
+ */
 #ifndef GRAMME_VERSION_FOLD_H
 #define GRAMME_VERSION_FOLD_H
 

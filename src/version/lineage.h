@@ -1,5 +1,5 @@
 /* The processes that ran on a node's store, and what others remember of them: from these a node finds out that its
- * store was rolled back (members/witness.h). */
+ * store was rolled back (members/gossip/witness.h). */
 #ifndef GRAMME_VERSION_LINEAGE_H
 #define GRAMME_VERSION_LINEAGE_H
 

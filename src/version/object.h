@@ -6,7 +6,7 @@
 #ifndef GRAMME_VERSION_OBJECT_H
 #define GRAMME_VERSION_OBJECT_H
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "base/view.h"
 #include "ring/keyspace.h"
 #include "version/context.h"
@@ -72,8 +72,8 @@ enum part_flag {
     PART_UNUSED_FLAG = 1 << 3,      /* stored parts may have it */
     PART_HAS_FIELD_TTLS = 1 << 4,   /* `field_expiries` is set */
     PART_ENDS_WITH_FIELDS = 1 << 5, /* it is a hash, and each of its fields has a TTL */
-    PART_HAS_TTL_CLAIMS = 1 << 6,   /* orset/ttl_claims.h */
-    PART_HAS_EXPIRED = 1 << 7,      /* it keeps elements that its TTL has hidden (orset/expired.h) */
+    PART_HAS_TTL_CLAIMS = 1 << 6,   /* orset/ttl/ttl_claims.h */
+    PART_HAS_EXPIRED = 1 << 7,      /* it keeps elements that its TTL has hidden (orset/ttl/expired.h) */
 };
 
 /* The same limit as in Redis: a time in the year 4199. */

@@ -19,7 +19,7 @@ struct challenge {
 enum proof_role {
     PROOF_OF_DIALER = 1, /* these two: core/peer_proof.h */
     PROOF_OF_ACCEPTOR = 2,
-    PROOF_OF_SEEKER = 3, /* these two: server/joining.h */
+    PROOF_OF_SEEKER = 3, /* these two: server/discovery/joining.h */
     PROOF_OF_SEED = 4,
     PROOF_OF_FOUNDER = 5, /* server/discovery/founding.h */
 };

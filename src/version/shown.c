@@ -1,6 +1,6 @@
 #include "version/shown.h"
 
-#include "base/hyperloglog.h"
+#include "base/values/hyperloglog.h"
 #include "version/bit_history.h"
 #include "version/counter.h"
 

@@ -7,7 +7,7 @@
 
 /* The value that a plain GET shows at `now`, or NULL: the latest, if it is live. Where counters are, their sum in
  * decimal, on top of that value if it is a number; a live value that is none hides them. Never of type counter.
- * HyperLogLogs that stand side by side are shown as one that has seen what any of them has (base/hyperloglog.h).
+ * HyperLogLogs that stand side by side are shown as one that has seen what any of them has (base/values/hyperloglog.h).
  * Concurrent writes of bits are shown as one string (bit_history.h), which keeps the hash of one stored value.
  *
  * A key with live elements has the type of what was written last: then it is a value of their kind without bytes, which

@@ -1,6 +1,6 @@
 #include "version/token.h"
 
-#include "base/base64url.h"
+#include "base/text/base64url.h"
 #include "base/ensure.h"
 #include "base/mutant.h"
 #include "version/object_codec.h"

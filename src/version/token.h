@@ -5,7 +5,7 @@
 #define GRAMME_VERSION_TOKEN_H
 
 #include "base/arena.h"
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "base/identity.h"
 #include "version/context.h"
 

@@ -1,7 +1,7 @@
 #include "wire/frame.h"
 
 #include "base/codec.h"
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 
 enum {
     KEPT_BYTES = 64 * 1024, /* of a reader between messages */

@@ -4,7 +4,7 @@
 #ifndef GRAMME_WIRE_MESSAGE_H
 #define GRAMME_WIRE_MESSAGE_H
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "ring/ring.h"
 #include "version/floors.h"
 #include "version/lineage.h"
@@ -82,17 +82,18 @@ struct message_hello {
     struct digest ring;
     struct digest keyspaces;
     struct wall_time wall;
-    struct instant now;         /* the sender's own monotonic time */
-    uint64_t fence;             /* the greatest number that the sender knows of (repair/fence.h); 0: none */
-    uint64_t membership;        /* the version of the sender's log; a greater one's entries follow (members/roster.h) */
-    uint64_t keyspaces_version; /* a greater one's table follows (members/keyspaces.h) */
-    bool is_agreeing;           /* an entry of the log is being chosen, as far as the sender knows */
-    struct floors flushed;      /* as the sender keeps them (members/flush.h) */
-    struct witnessed remembered;  /* of the receiver's store (members/witness.h); store 0: nothing */
+    struct instant now; /* the sender's own monotonic time */
+    uint64_t fence;     /* the greatest number that the sender knows of (repair/purge/fence.h); 0: none */
+    uint64_t
+        membership; /* the version of the sender's log; a greater one's entries follow (members/membership/roster.h) */
+    uint64_t keyspaces_version;   /* a greater one's table follows (members/settings/keyspaces.h) */
+    bool is_agreeing;             /* an entry of the log is being chosen, as far as the sender knows */
+    struct floors flushed;        /* as the sender keeps them (members/settings/flush.h) */
+    struct witnessed remembered;  /* of the receiver's store (members/gossip/witness.h); store 0: nothing */
     uint64_t tables[TABLE_COUNT]; /* the sender's versions; a later table of users follows */
-    bool knows_users;             /* members/users.h */
+    bool knows_users;             /* members/tables/users.h */
     struct release release;       /* that the sender runs */
-    uint16_t cluster_version;     /* members/cluster_version.h */
+    uint16_t cluster_version;     /* members/membership/cluster_version.h */
 };
 
 /* Beyond any that counting reaches: a number from a damaged or hostile word must not exhaust those that follow. */

@@ -2,7 +2,7 @@
  * this file knows that form. */
 #include "wire/operation.h"
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 
 enum {
     HAS_VALUE = 1 << 0,

@@ -43,7 +43,7 @@ enum operation_kind {
     /* Requests without a key. */
     OPERATION_ASK_LEADER, /* `value` is a question to a partition's leader (wire/transactions/commit_message.h) */
     OPERATION_FLUSH,      /* of all databases, or of those that have a bit in the two bytes of `value` */
-    OPERATION_KEYSPACES,  /* `value` changes the keyspaces (members/keyspaces.h) */
+    OPERATION_KEYSPACES,  /* `value` changes the keyspaces (members/settings/keyspaces.h) */
     OPERATION_MEMBERS,    /* `value` is a question about the members, or a change (admin/operator.h) */
     OPERATION_TABLE,      /* `value` changes a cluster table */
     OPERATION_WAIT,       /* `value` asks for the remote copies of writes (wire/operations/wait_message.h) */
@@ -285,7 +285,7 @@ struct result {
     uint64_t absent_since; /* of a WATCH or a LOCK: a timestamp from replica/absences.h, or 0 */
     /* Of a read: its key has not changed for so long. 0: for longer than any request takes (replica/change_times.h). */
     uint32_t unchanged_us;
-    uint32_t delay_us; /* of the most congested shard on its way, or 0 (base/work_window.h) */
+    uint32_t delay_us; /* of the most congested shard on its way, or 0 (base/load/work_window.h) */
     /* From a leader: the time by which it has judged what has expired. Otherwise 0. For a LOCK, it is
      * the earliest time that the transaction may judge by. */
     uint64_t judged_at_ms;

@@ -22,9 +22,10 @@ foreach(source ${sources})
     elseif(name STREQUAL config)
         # The server's layer is not built for fuzzing. The reader of configurations needs no more of it than this.
         set(reader ${CMAKE_SOURCE_DIR}/src/server)
-        file(GLOB reader_sources CONFIGURE_DEPENDS ${reader}/config/*.c ${reader}/config.c ${reader}/config_text.c
-             ${reader}/folder.c ${reader}/memory.c ${reader}/control_group.c ${reader}/buffer_printf.c
+        file(GLOB reader_sources CONFIGURE_DEPENDS ${reader}/config/*.c ${reader}/storage/folder.c
+             ${reader}/system/memory.c ${reader}/system/control_group.c ${reader}/buffer_printf.c
              ${reader}/cluster_settings/lines.c)
+        list(FILTER reader_sources EXCLUDE REGEX "/config_(rewrite|users).c$")
         target_sources(${target} PRIVATE ${reader_sources})
         target_include_directories(${target} PRIVATE ${CMAKE_SOURCE_DIR}/src)
         target_compile_definitions(${target} PRIVATE _GNU_SOURCE)
@@ -52,7 +53,7 @@ foreach(source ${sources})
         target_include_directories(${target} PRIVATE ${CMAKE_SOURCE_DIR}/src)
     endif()
     if(name MATCHES "^aws_")
-        foreach(parser aws_keys aws_profile checkpoint description json_fields replies shell_words)
+        foreach(parser aws/aws_keys aws/aws_profile aws/shell_words checkpoint description json_fields replies)
             target_sources(${target} PRIVATE ${CMAKE_SOURCE_DIR}/src/cli/dynamodb/${parser}.c)
         endforeach()
         target_sources(${target} PRIVATE ${CMAKE_SOURCE_DIR}/src/cli/remote/reply.c)
@@ -86,11 +87,11 @@ foreach(source ${sources})
         target_link_libraries(${target} PRIVATE simulated_disk)
     endif()
     if(name STREQUAL journal)
-        target_sources(${target} PRIVATE ${CMAKE_SOURCE_DIR}/src/rocksdb/generation.c
-                                         ${CMAKE_SOURCE_DIR}/src/rocksdb/journal_correction.c
-                                         ${CMAKE_SOURCE_DIR}/src/rocksdb/journal_frame.c
+        target_sources(${target} PRIVATE ${CMAKE_SOURCE_DIR}/src/rocksdb/wal/generation.c
+                                         ${CMAKE_SOURCE_DIR}/src/rocksdb/wal/journal_correction.c
+                                         ${CMAKE_SOURCE_DIR}/src/rocksdb/wal/journal_frame.c
                                          ${CMAKE_SOURCE_DIR}/src/rocksdb/pace.c
-                                         ${CMAKE_SOURCE_DIR}/src/rocksdb/patch_chain.c
+                                         ${CMAKE_SOURCE_DIR}/src/rocksdb/wal/patch_chain.c
                                          ${CMAKE_SOURCE_DIR}/src/rocksdb/work_queue.c)
         target_include_directories(${target} PRIVATE ${CMAKE_SOURCE_DIR}/src)
         target_compile_definitions(${target} PRIVATE _GNU_SOURCE)

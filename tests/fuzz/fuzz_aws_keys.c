@@ -1,6 +1,6 @@
 /* The output of a credential_process. The keys become part of HTTP headers, so they must never span lines. */
 #include "base/ensure.h"
-#include "cli/dynamodb/aws_keys.h"
+#include "cli/dynamodb/aws/aws_keys.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     struct arena arena = {0};

@@ -1,7 +1,7 @@
 /* AWS's profile files. Most values become part of an HTTP header, so they must never span lines. */
 #include "base/ensure.h"
-#include "cli/dynamodb/aws_profile.h"
-#include "cli/dynamodb/shell_words.h"
+#include "cli/dynamodb/aws/aws_profile.h"
+#include "cli/dynamodb/aws/shell_words.h"
 
 static void check_command(struct view command, struct arena *arena) {
     struct shell_words words;

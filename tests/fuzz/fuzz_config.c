@@ -3,7 +3,7 @@
 #include "base/buffer.h"
 #include "base/ensure.h"
 #include "server/cluster_settings/lines.h"
-#include "server/config.h"
+#include "server/config/config.h"
 #include "server/config/environment.h"
 #include "server/config/settings.h"
 

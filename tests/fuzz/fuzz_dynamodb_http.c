@@ -1,6 +1,6 @@
 /* The HTTP session of the DynamoDB API, and its reader of signatures. Any bytes get replies in bounded memory, and the
  * service gets the same calls however the bytes are divided and whenever it replies. */
-#include "base/ascii.h"
+#include "base/text/ascii.h"
 #include "base/heap.h"
 #include "dynamodb/transport/session.h"
 

@@ -1,7 +1,7 @@
 /* Whole DynamoDB requests on a cluster of three nodes. Each line of the input is an operation, a space and a body, and
  * must get a reply in JSON. The table `tab` exists at first. A line that begins with a digit is the message of one of
  * the programs in tables/programs.h or global/exchange.h instead, without the schema, as if another node had sent it.
- * After the digit 8, it is a call of tables/delivery.h.
+ * After the digit 8, it is a call of tables/indexes/delivery.h.
  *
  * A new cluster is slow to start, so one serves many inputs. A finding may therefore need some inputs before it. */
 #include "dynamodb/request/json_value.h"

@@ -1,7 +1,7 @@
 /* A file of items. Its records must not depend on how the text arrives, and each item that the reader accepts must have
  * a row, because the writer relies on that. The first byte is the size of the parts. */
 #include "base/ensure.h"
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "cli/dynamodb/description.h"
 #include "cli/dynamodb/files/item_records.h"
 #include "server/config/encoding.h"

@@ -3,10 +3,10 @@
  *
  * Random bytes never get past a checksum, so the first byte chooses: 0 reads the rest as it is; otherwise the rest is
  * cut into bodies, which are sealed as frames, and one byte of it all is changed. */
-#include "rocksdb/generation.h"
-#include "rocksdb/journal_correction.h"
-#include "rocksdb/journal_frame.h"
-#include "rocksdb/patch_chain.h"
+#include "rocksdb/wal/generation.h"
+#include "rocksdb/wal/journal_correction.h"
+#include "rocksdb/wal/journal_frame.h"
+#include "rocksdb/wal/patch_chain.h"
 #include "store/patch.h"
 
 #include "base/codec.h"

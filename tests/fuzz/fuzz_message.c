@@ -3,7 +3,7 @@
 #include "base/arena.h"
 #include "base/ensure.h"
 #include "base/limits.h"
-#include "base/rate_limiter.h"
+#include "base/load/rate_limiter.h"
 #include "ring/keyspace.h"
 #include "wire/operations/abandoned_message.h"
 #include "wire/transactions/commit_poll.h"

@@ -1,6 +1,6 @@
 /* Both matchers of glob patterns must agree. The input is the pattern's size in one byte, the pattern, and a name. */
 #include "base/ensure.h"
-#include "base/pattern.h"
+#include "base/text/pattern.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     if (size == 0 || data[0] >= size) {

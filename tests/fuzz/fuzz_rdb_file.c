@@ -1,6 +1,6 @@
 /* Parses any bytes as an RDB file twice: from memory, and through the smallest windows that the reader allows. Each
  * window is freed when the next is loaded. Both passes must give the same result. */
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "base/heap.h"
 #include "rdb/file_reader.h"
 #include "rdb/format.h"

@@ -1,7 +1,7 @@
 /* What scripts hand to `cjson`, `cmsgpack`, `struct` and `bit`: any bytes are read or refused, and what was read can be
  * written again. The first byte chooses the library. */
 #include "base/ensure.h"
-#include "script/libraries.h"
+#include "script/libraries/libraries.h"
 
 #include <lauxlib.h>
 #include <lualib.h>

@@ -5,7 +5,7 @@
  * A record that occurs twice has siblings. */
 #include "orset_store.h"
 #include "types/orset_source.h"
-#include "types/stream_call.h"
+#include "types/streams/stream_call.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

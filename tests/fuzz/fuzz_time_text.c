@@ -1,7 +1,7 @@
 /* The times of --at, and the age that a backup reports. What is accepted must be read back from the text that Gramme
  * prints for it. */
 #include "base/ensure.h"
-#include "base/time_text.h"
+#include "base/text/time_text.h"
 #include "wire/health/backup_report.h"
 
 static void check_backup_report(struct view input) {

@@ -1,7 +1,7 @@
 /* Contexts in a client's hands: no text is accepted but what token_encode() gives. A fuzzer can't forge a tag, so the
  * input is also taken for a context, which is signed when it decodes and must then come back; and the bytes of a
  * context that was signed as they are, canonical or not, must be refused unless they are. */
-#include "base/base64url.h"
+#include "base/text/base64url.h"
 #include "base/ensure.h"
 #include "version/object_codec.h"
 #include "version/token.h"

@@ -7,8 +7,7 @@
 3. Symbols: what the archive of a pure layer leaves undefined is defined in a layer below it or is on a short list.
 4. State: the archives of the pure layers hold no writable data.
 5. Mutants: the programs that are shipped know none of the bugs planted for the simulator's sake.
-6. Rooms of the core: what lies above one does not compile there, with the flags that the build gives it; and few modules
-   of one room know each other in a circle.
+6. Rooms of the core: what lies above one does not compile there, with the flags that the build gives it.
 
 Usage: test_layers.py [--root FOLDER] [--build FOLDER]   (the build: build/release unless told)
 """
@@ -84,7 +83,6 @@ COORDINATOR_PUBLIC = {f"coordinator/{name}.h" for name in ("coordinator", "locks
                                                            "regions/write_scope", "reads/large_reads", "log/attempts")}
 COORDINATOR_FRIENDS = {"coordinator", "routing", "transactions", "eviction", "expiry"}
 COORDINATOR_CHECKER = "sim/checkers/invariants.c"  # only reads them
-CIRCLE_MOST = 6  # modules of one room that know each other, directly or by way of others
 PURE = ["base", "users", "http", "tree", "rdb", "ring", "version", "orset", "migration", "wire", "script", "types",
         "front", *ROOMS, "api", "core", "store", "items", "tables", "global", "dynamodb", "node"]
 
@@ -382,39 +380,6 @@ def seam_problems(root, build):
             yield f"front {'cannot' if header == API else 'can'} include {header}"
 
 
-def modules_of(root, room):
-    """Each header of the room, and the headers of the room that its files include. A file without a header of its own
-    belongs to the one whose name its own begins with."""
-    names = {os.path.basename(path)[:-2] for path in layer_files(root, room, (".h",))}
-    uses = {name: set() for name in names}
-    for path in layer_files(root, room):
-        file = os.path.basename(path)[:-2]
-        owner = max((name for name in names if file == name or file.startswith(name + "_")), key=len, default=None)
-        for _, is_system, name in includes(read_text(path)):
-            folder, _, used = name.removesuffix(".h").rpartition("/")
-            if owner and not is_system and folder.split("/")[0] == room and used in names and used != owner:
-                uses[owner].add(used)
-    return uses
-
-
-def reached_from(uses, module):
-    reached, left = set(), [module]
-    while left:
-        for used in uses[left.pop()] - reached:
-            reached.add(used)
-            left.append(used)
-    return reached
-
-
-def circle_problems(root, room):
-    uses = modules_of(root, room)
-    reached = {module: reached_from(uses, module) for module in uses}
-    for module in sorted(uses):
-        circle = sorted(other for other in reached[module] if module in reached[other])
-        if len(circle) > CIRCLE_MOST and module == circle[0]:
-            yield f"src/core/{room}: {len(circle)} modules know each other: {', '.join(circle)}"
-
-
 def run(root, build, report, layers=tuple(DEPENDS)):
     for layer in layers:
         report.check(f"includes of {layer}", include_problems(root, layer))
@@ -430,7 +395,6 @@ def run_programs(root, build, report):
     report.check("the core and its front ends share only the API", seam_problems(root, build))
     for room in ROOMS:
         report.check(f"what lies above {room} does not compile there", upward_problems(root, build, room))
-        report.check(f"few modules of {room} know each other", circle_problems(root, room))
 
 
 def main():

@@ -16,6 +16,7 @@ FOLDERS = ["src", "sim", "models", "bench", "tests", "scripts", "cmake", ".ci", 
 C_SUFFIXES = (".c", ".h")
 TEXT_SUFFIXES = (".c", ".h", ".py", ".js", ".mjs", ".css", ".html", ".cmake", ".sh", "CMakeLists.txt", "test", "run", "fuzz", "install")
 
+FOLDER_FILES = 24
 FILE_LINES = 1000
 FUNCTION_LINES = 70
 BANNED = ["strcpy", "strcat", "sprintf", "vsprintf", "gets", "strtok", "atoi", "atol", "atof", "rand", "srand", "alloca"]
@@ -25,10 +26,10 @@ RESERVED_CALLS = {
     # The other two fork without running a program: to test a file as another user, and to survive a failed seed.
     r"v?fork": ["src/cli/process.c", "src/cli/certificates/certificate_access.c", "sim/campaign.c"],
     # again.c replaces the running process, and starts no child.
-    r"f?exec[lv]p?e?|posix_spawnp?|uv_spawn|popen|system": ["src/cli/process.c", "src/server/again.c"],
-    r"str[fp]time|(gm|local|asc|c)time(_r)?|mktime|getdate": ["src/base/time_text.c"],
+    r"f?exec[lv]p?e?|posix_spawnp?|uv_spawn|popen|system": ["src/cli/process.c", "src/server/system/again.c"],
+    r"str[fp]time|(gm|local|asc|c)time(_r)?|mktime|getdate": ["src/base/text/time_text.c"],
     # OpenSSL gives the times of a certificate as a struct tm.
-    r"timegm": ["src/base/time_text.c", "src/tls/credentials.c"],
+    r"timegm": ["src/base/text/time_text.c", "src/tls/credentials.c"],
 }
 # Spelled in halves, or this file would be found.
 UNFINISHED = re.compile(r"\b(TO" r"DO|FIX" r"ME)\b")
@@ -56,6 +57,13 @@ def long_files(root):
         lines = read_text(path).count("\n")
         if lines >= FILE_LINES:
             yield f"{os.path.relpath(path, root)}:{lines}: {lines} lines, {FILE_LINES - 1} at most"
+
+
+def crowded_folders(root):
+    for folder, _, names in os.walk(os.path.join(root, "src")):
+        count = sum(name.endswith(".c") for name in names)
+        if count > FOLDER_FILES:
+            yield f"{os.path.relpath(folder, root)}: {count} C files; give each mechanism a folder of its own"
 
 
 def long_functions(root):
@@ -107,6 +115,7 @@ def wrong_guards(root):
 
 
 def run(root, report):
+    report.check(f"folders of at most {FOLDER_FILES} C files", crowded_folders(root))
     report.check(f"files under {FILE_LINES} lines", long_files(root))
     report.check(f"functions of at most {FUNCTION_LINES} lines", long_functions(root))
     report.check("no banned calls", banned_calls(root))

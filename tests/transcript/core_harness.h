@@ -19,7 +19,7 @@
 #include "core_notation.h"
 
 #include "node/assembly.h"
-#include "repair/fence.h"
+#include "repair/purge/fence.h"
 #include "wire/log/append_message.h"
 #include "wire/repair/exchange_message.h"
 #include "wire/repair/fence_message.h"

@@ -1,7 +1,7 @@
 #include "core_notation.h"
 
 #include "base/ensure.h"
-#include "base/hyperloglog.h"
+#include "base/values/hyperloglog.h"
 #include "orset/part.h"
 #include "version/fold.h"
 #include "version/bit_history.h"

@@ -1,6 +1,6 @@
 /* When a member proposes the join of a waiting node by itself (admin/auto_join.h). */
 #include "core_harness.h"
-#include "members/council.h"
+#include "members/membership/council.h"
 #include "admin/stage.h"
 #include "shared/shard_state.h"
 

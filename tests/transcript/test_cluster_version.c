@@ -4,7 +4,7 @@
 
 #include "admin/findings.h"
 #include "links/lane.h"
-#include "members/cluster_version.h"
+#include "members/membership/cluster_version.h"
 
 static void greet(struct rig *rig, char peer, uint16_t protocol) {
     struct fake_link *link = link_connects(rig, peer);

@@ -1,9 +1,9 @@
-/* Membership Paxos (members/council.h). A voter that may have forgotten its votes abstains, also after a restart. A
- * voter finishes a vote that its proposer has left open. */
+/* Membership Paxos (members/membership/council.h). A voter that may have forgotten its votes abstains, also after a
+ * restart. A voter finishes a vote that its proposer has left open. */
 #include "core_harness.h"
 #include "links/lane.h"
-#include "members/council.h"
-#include "members/roster.h"
+#include "members/membership/council.h"
+#include "members/membership/roster.h"
 #include "shared/shard_state.h"
 
 /* The version that was kept with the log. */

@@ -1,5 +1,5 @@
 /* Writes made of what was there (wire/operations/edit.h), and commands that write several keys one after the other
- * (front/commands/copies.c, msetnx.c). */
+ * (front/commands/keys/copies.c, msetnx.c). */
 #include "core_harness.h"
 
 #include "wire/operations/edit.h"

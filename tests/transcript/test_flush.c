@@ -1,4 +1,5 @@
-/* FLUSHALL: a floor that every member holds before anybody keeps it, and what that makes go (members/flush.h). */
+/* FLUSHALL: a floor that every member holds before anybody keeps it, and what that makes go (members/settings/flush.h).
+ */
 #include "core_harness.h"
 #include "shared/shard_state.h"
 #include "wire/members/question_message.h"

@@ -1,8 +1,8 @@
 /* The table of keyspaces is changed at one place, kept by all before it is answered, and told before anything else
- * (members/keyspaces.h). */
+ * (members/settings/keyspaces.h). */
 #include "core/shard.h"
 #include "core_harness.h"
-#include "members/keyspaces.h"
+#include "members/settings/keyspaces.h"
 #include "replica/replica.h"
 #include "shared/shard_state.h"
 #include "links/lane.h"

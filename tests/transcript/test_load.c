@@ -3,7 +3,7 @@
 #include "core_harness.h"
 #include "front/session.h"
 #include "front/state.h"
-#include "repair/purge_pace.h"
+#include "repair/purge/purge_pace.h"
 #include "shared/shard_state.h"
 #include "coordinator/router_choice.h"
 

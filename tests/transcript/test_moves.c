@@ -1,8 +1,8 @@
 /* What may go wrong while the ring changes, each once found by an adversary. */
 #include "core_group.h"
 
-#include "members/advance.h"
-#include "members/roster.h"
+#include "members/membership/advance.h"
+#include "members/membership/roster.h"
 #include "repair/farewell.h"
 #include "repair/filling.h"
 #include "repair/hints.h"

@@ -2,7 +2,7 @@
 #include "core_harness.h"
 
 #include "coordinator/coordinator_state.h"
-#include "members/roster.h"
+#include "members/membership/roster.h"
 #include "replica/replica.h"
 #include "shared/shard_state.h"
 #include "wire/operations/compare_message.h"

@@ -1,7 +1,7 @@
-/* How a tombstone goes: proofs, fences and what is refused after them (repair/reaper.h, repair/fence.h). */
+/* How a tombstone goes: proofs, fences and what is refused after them (repair/purge/reaper.h, repair/purge/fence.h). */
 #include "core_harness.h"
-#include "repair/fence.h"
-#include "repair/reaper.h"
+#include "repair/purge/fence.h"
+#include "repair/purge/reaper.h"
 #include "replica/due.h"
 #include "replica/hints/hint_count.h"
 #include "replica/label.h"

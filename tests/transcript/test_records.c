@@ -1,12 +1,12 @@
-/* The members' records: reports, addresses, and the log that gossip finds to differ (members/member_records.h). Members
- * are at 10.0.0.N:7000 and :17000 as the log has it. */
+/* The members' records: reports, addresses, and the log that gossip finds to differ (members/gossip/member_records.h).
+ * Members are at 10.0.0.N:7000 and :17000 as the log has it. */
 #include "core_harness.h"
 
 #include "core/shard.h"
-#include "members/advance.h"
-#include "members/gossip.h"
-#include "members/member_records.h"
-#include "members/roster.h"
+#include "members/membership/advance.h"
+#include "members/gossip/gossip.h"
+#include "members/gossip/member_records.h"
+#include "members/membership/roster.h"
 #include "shared/shard_state.h"
 #include "links/lane.h"
 

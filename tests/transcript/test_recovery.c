@@ -1,8 +1,8 @@
 /* A node that starts with an empty store: when it is ready (repair/readiness.h), when it reports that every replica was
- * lost (repair/recovery.h), and how the report ends (members/data_loss.h). */
+ * lost (repair/recovery.h), and how the report ends (members/gossip/data_loss.h). */
 #include "core/health.h"
 #include "core_harness.h"
-#include "members/data_loss.h"
+#include "members/gossip/data_loss.h"
 #include "repair/exchange.h"
 #include "repair/readiness.h"
 #include "repair/recovery.h"

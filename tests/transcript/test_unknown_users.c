@@ -1,8 +1,8 @@
-/* A node with a new store whose membership log may be incomplete (members/users.h). */
+/* A node with a new store whose membership log may be incomplete (members/tables/users.h). */
 #include "core_harness.h"
 #include "links/lane.h"
-#include "members/users.h"
-#include "members/witness.h"
+#include "members/tables/users.h"
+#include "members/gossip/witness.h"
 #include "shared/shard_state.h"
 
 static void a_new_single_node_serves_at_once(void **state) {

@@ -1,6 +1,7 @@
-/* A change of the users, from the command to its answer; and who is kept out for the sake of it (members/users.h). */
+/* A change of the users, from the command to its answer; and who is kept out for the sake of it
+ * (members/tables/users.h). */
 #include "core_harness.h"
-#include "members/users.h"
+#include "members/tables/users.h"
 #include "shared/shard_state.h"
 
 /* What a voter answers to the proposal that is under way. */

@@ -1,8 +1,8 @@
-/* A node hears from others what they remember of its store, and stops where that can't be (members/witness.h). The
- * rig's store is named 5; process 5 left the bound 1000 behind, process 7 is the present one. */
+/* A node hears from others what they remember of its store, and stops where that can't be (members/gossip/witness.h).
+ * The rig's store is named 5; process 5 left the bound 1000 behind, process 7 is the present one. */
 #include "core/shard.h"
 #include "core_harness.h"
-#include "members/witness.h"
+#include "members/gossip/witness.h"
 #include "shared/shard_state.h"
 #include "wire/members/witness_message.h"
 

@@ -140,7 +140,7 @@ void global_bulk_cross_narrow_link(struct global_run *global) {
 
 /* ---- a full disk ---- */
 
-/* The reserves (base/disk_space.c) grow with the size, so it is found by trying. */
+/* The reserves (base/load/disk_space.c) grow with the size, so it is found by trying. */
 static void leave_little_room(struct node *node) {
     for (uint64_t bytes = memory_leaf_bytes(node->leaf);
          disk_space_until(&node->disk_space, SPACE_FULL) < ROOM_BYTES || node->disk_space.total_bytes == 0;

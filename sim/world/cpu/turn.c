@@ -1,7 +1,7 @@
 #include "sim/world/cpu/turn.h"
 
 #include "base/numbers.h"
-#include "base/work_window.h"
+#include "base/load/work_window.h"
 #include "dynamodb/transport/session.h"
 #include "front/session.h"
 #include "sim/world/cpu/cost.h"

@@ -1,4 +1,4 @@
-/* The event loop of a shard whose work costs virtual time (cost.h). It follows server/loop.c.
+/* The event loop of a shard whose work costs virtual time (cost.h). It follows server/loop/loop.c.
  *
  *     idle --input or a timer--> steps --their cost--> output leaves --its cost--> idle
  *
@@ -30,7 +30,7 @@ struct turn {
     bool is_busy;
     bool is_woken; /* the next turn must begin at once */
     bool has_sent;
-    bool has_unread_input; /* of a link; as in server/turn_meter.h, this turn and the next are reported as one */
+    bool has_unread_input; /* of a link; as in server/loop/turn_meter.h, this turn and the next are reported as one */
     bool has_backlog;      /* that input has requests */
     struct moment moment;
     struct instant began, busy_until; /* in the world's time */

@@ -4,7 +4,7 @@
 #include "cli/archive/folder_size.h"
 #include "cli/archive/locks.h"
 #include "cli/units.h"
-#include "server/folder.h"
+#include "server/storage/folder.h"
 
 #include <dirent.h>
 #include <errno.h>

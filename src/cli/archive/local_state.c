@@ -1,13 +1,13 @@
 #include "cli/archive/local_state.h"
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "cli/archive/environment.h"
 #include "cli/dynamodb/export_files.h"
 #include "cli/random_number.h"
 #include "rocksdb/small_file.h"
 #include "server/buffer_printf.h"
-#include "server/clock.h"
-#include "server/folder.h"
+#include "server/system/clock.h"
+#include "server/storage/folder.h"
 
 #include <dirent.h>
 #include <fcntl.h>

@@ -1,7 +1,7 @@
 #include "cli/archive/locks.h"
 
 #include "cli/archive/local_state.h"
-#include "server/clock.h"
+#include "server/system/clock.h"
 
 #include <errno.h>
 #include <signal.h>

@@ -1,13 +1,13 @@
 #include "cli/archive/restic.h"
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "base/numbers.h"
 #include "cli/archive/environment.h"
 #include "cli/archive/local_state.h"
 #include "cli/dynamodb/export_files.h"
 #include "cli/process.h"
 #include "cli/remote/reply.h"
-#include "server/clock.h"
+#include "server/system/clock.h"
 
 #include <errno.h>
 #include <signal.h>

@@ -1,7 +1,7 @@
 #include "cli/archive/snapshot.h"
 
-#include "base/decimal.h"
-#include "base/time_text.h"
+#include "base/text/decimal.h"
+#include "base/text/time_text.h"
 
 #include <jansson.h>
 #include <stdlib.h>

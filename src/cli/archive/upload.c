@@ -7,7 +7,7 @@
 #include "cli/backup/retention.h"
 #include "cli/dynamodb/export_files.h"
 #include "cli/units.h"
-#include "server/clock.h"
+#include "server/system/clock.h"
 
 enum { LOCK_WAIT_S_MAX = 120, LOCK_PAUSE_MS = 3000, IDS_PER_FORGET = 1000 };
 

@@ -2,7 +2,7 @@
 
 #include "cli/login.h"
 #include "cli/remote/remote.h"
-#include "server/clock.h"
+#include "server/system/clock.h"
 
 void backup_announce(struct job *job, const struct address *address, struct view command, enum backup_outcome outcome,
                      int64_t cut_at_ms) {

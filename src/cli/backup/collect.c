@@ -13,8 +13,8 @@
 #include "cli/remote/remote.h"
 #include "cli/cluster/troubles.h"
 #include "cli/units.h"
-#include "server/backup.h"
-#include "server/clock.h"
+#include "server/storage/backup.h"
+#include "server/system/clock.h"
 
 #include <errno.h>
 #include <inttypes.h>

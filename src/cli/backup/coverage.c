@@ -2,9 +2,9 @@
 
 #include "base/heap.h"
 #include "cli/backup/manifest.h"
-#include "members/roster.h"
+#include "members/membership/roster.h"
 #include "ring/regional_key.h"
-#include "server/backup_format.h"
+#include "server/storage/backup_format.h"
 
 #include <stdio.h>
 

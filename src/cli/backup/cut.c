@@ -2,8 +2,8 @@
 
 #include "cli/information.h"
 #include "cli/remote/remote.h"
-#include "server/backup_format.h"
-#include "server/clock.h"
+#include "server/storage/backup_format.h"
+#include "server/system/clock.h"
 
 enum { BUSY_DELAY_MS = 100, CATCH_UP_MS_MAX = 30000 };
 

@@ -4,7 +4,7 @@
 
 #include "cli/remote/job.h"
 #include "cli/restore/report.h"
-#include "server/client.h"
+#include "server/network/client.h"
 #include "store/backup_cut.h"
 
 /* A node that fails is left out from then on. */
@@ -30,7 +30,7 @@ struct cut_plan {
 
 enum cut_verdict cut_take(const struct cut_plan *plan);
 
-/* For the manifests (server/backup_format.h). */
+/* For the manifests (server/storage/backup_format.h). */
 unsigned cut_marks(enum cut_verdict verdict, bool copies_all_regions);
 /* Adds a note unless the cut is consistent. */
 void cut_explain(struct restore_report *report, enum cut_verdict verdict);

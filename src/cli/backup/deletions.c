@@ -1,6 +1,6 @@
 #include "cli/backup/deletions.h"
 
-#include "base/decimal.h"
+#include "base/text/decimal.h"
 #include "base/numbers.h"
 
 #include <stdio.h>

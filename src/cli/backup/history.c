@@ -1,11 +1,11 @@
 #include "cli/backup/history.h"
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "cli/backup/deletions.h"
 #include "cli/backup/retention.h"
 #include "cli/backup/table_rows.h"
 #include "rocksdb/small_file.h"
-#include "server/backup.h"
+#include "server/storage/backup.h"
 #include "wire/members/member_record.h"
 
 #include <stdlib.h>

@@ -3,8 +3,8 @@
 #include "cli/backup/manifest.h"
 #include "rocksdb/backup/files.h"
 #include "rocksdb/small_file.h"
-#include "server/backup.h"
-#include "server/folder.h"
+#include "server/storage/backup.h"
+#include "server/storage/folder.h"
 
 #include <stdlib.h>
 

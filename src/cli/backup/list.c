@@ -7,7 +7,7 @@
 #include "cli/restore/report.h"
 #include "cli/units.h"
 #include "rocksdb/small_file.h"
-#include "server/backup.h"
+#include "server/storage/backup.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,9 +1,9 @@
 #include "cli/backup/manifest.h"
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "cli/remote/reply.h"
 #include "rocksdb/small_file.h"
-#include "server/folder.h"
+#include "server/storage/folder.h"
 #include "server/buffer_printf.h"
 
 #include <inttypes.h>

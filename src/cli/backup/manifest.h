@@ -1,4 +1,5 @@
-/* The text files in a node's backup folder. The manifest (server/backup.h) has a name and a value on each line. */
+/* The text files in a node's backup folder. The manifest (server/storage/backup.h) has a name and a value on each line.
+ */
 #ifndef GRAMME_CLI_BACKUP_MANIFEST_H
 #define GRAMME_CLI_BACKUP_MANIFEST_H
 

@@ -6,9 +6,9 @@
 #include "cli/remote/remote.h"
 #include "cli/cluster/troubles.h"
 #include "rocksdb/backup/files.h"
-#include "server/backup.h"
-#include "server/clock.h"
-#include "server/folder.h"
+#include "server/storage/backup.h"
+#include "server/system/clock.h"
+#include "server/storage/folder.h"
 #include "wire/resp/resp_writer.h"
 
 #include <errno.h>

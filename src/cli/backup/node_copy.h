@@ -24,7 +24,7 @@ struct node_copy {
     pthread_barrier_t *start;
     pthread_t thread;
     struct cut_node cut;
-    unsigned marks;  /* server/backup_format.h */
+    unsigned marks;  /* server/storage/backup_format.h */
     uint64_t cut_ms; /* when all snapshots were open, by this machine's clock */
 
     _Atomic uint64_t copied_bytes; /* requests and replies */

@@ -8,9 +8,9 @@
 #include "cli/random_number.h"
 #include "cli/remote/remote.h"
 #include "cli/cluster/troubles.h"
-#include "server/clock.h"
-#include "server/backup_format.h"
-#include "server/client.h"
+#include "server/system/clock.h"
+#include "server/storage/backup_format.h"
+#include "server/network/client.h"
 #include "wire/resp/resp_writer.h"
 
 #include <errno.h>

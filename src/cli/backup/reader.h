@@ -1,5 +1,5 @@
-/* Reads backups (server/backup.h) of nodes of one cluster as one: each key once, with what all of them held of it
- * merged. Nothing in them is changed. */
+/* Reads backups (server/storage/backup.h) of nodes of one cluster as one: each key once, with what all of them held of
+ * it merged. Nothing in them is changed. */
 #ifndef GRAMME_CLI_BACKUP_READER_H
 #define GRAMME_CLI_BACKUP_READER_H
 

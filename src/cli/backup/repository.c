@@ -1,8 +1,8 @@
 #include "cli/backup/repository.h"
 
-#include "base/time_text.h"
-#include "server/backup.h"
-#include "server/folder.h"
+#include "base/text/time_text.h"
+#include "server/storage/backup.h"
+#include "server/storage/folder.h"
 
 #include <dirent.h>
 #include <errno.h>

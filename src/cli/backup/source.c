@@ -3,7 +3,7 @@
 #include "cli/backup/deletions.h"
 #include "cli/backup/history.h"
 #include "cli/dynamodb/export_files.h"
-#include "server/clock.h"
+#include "server/system/clock.h"
 
 enum { AHEAD_S_MAX = 3600 };
 

@@ -4,7 +4,7 @@
 #define GRAMME_CLI_BACKUP_SUMMARY_H
 
 #include "base/arena.h"
-#include "base/time_text.h"
+#include "base/text/time_text.h"
 
 struct manifest_values {
     struct view *items;

@@ -5,8 +5,8 @@
 #include "orset/keys.h"
 #include "ring/database.h"
 #include "ring/slot.h"
-#include "server/clock.h"
-#include "tables/rebuild.h"
+#include "server/system/clock.h"
+#include "tables/recovery/rebuild.h"
 
 /* Returns 0 if no manifest has a valid number. */
 static uint32_t partition_count(const struct backup_reader *reader) {

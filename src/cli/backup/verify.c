@@ -6,7 +6,7 @@
 #include "cli/backup/table_rows.h"
 #include "cli/restore/shown_key.h"
 #include "ring/database.h"
-#include "server/clock.h"
+#include "server/system/clock.h"
 
 #include <inttypes.h>
 #include <stdio.h>

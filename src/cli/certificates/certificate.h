@@ -6,7 +6,7 @@
 #ifndef GRAMME_CLI_CERTIFICATES_CERTIFICATE_H
 #define GRAMME_CLI_CERTIFICATES_CERTIFICATE_H
 
-#include "server/config.h"
+#include "server/config/config.h"
 
 #include <openssl/types.h>
 #include <sys/types.h>

@@ -3,7 +3,7 @@
 #ifndef GRAMME_CLI_CERTIFICATES_CERTIFICATE_ACCESS_H
 #define GRAMME_CLI_CERTIFICATES_CERTIFICATE_ACCESS_H
 
-#include "server/config.h"
+#include "server/config/config.h"
 
 /* Gives the file at `path` the owner, group and mode of the file at `model`. True also when `model` does not exist.
  * False with errno. */

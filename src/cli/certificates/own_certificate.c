@@ -1,7 +1,7 @@
 #include "cli/certificates/own_certificate.h"
 
 #include "cli/certificates/authority.h"
-#include "server/folder.h"
+#include "server/storage/folder.h"
 
 #include <errno.h>
 #include <openssl/evp.h>

@@ -2,7 +2,7 @@
  * the two things that no single node can see: a client port that does not answer, and members that disagree. */
 #include "cli/cluster/cluster_call.h"
 #include "cli/cluster/findings.h"
-#include "server/clock.h"
+#include "server/system/clock.h"
 
 #include <stdio.h>
 #include <uv.h>

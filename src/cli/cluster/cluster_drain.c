@@ -3,7 +3,7 @@
  * The command bypasses the staged changes, which belong to an operator. It talks to a member other than the leaving
  * one, because only a member that stays can tell a finished handoff from a crash. */
 #include "cli/cluster/cluster_call.h"
-#include "server/clock.h"
+#include "server/system/clock.h"
 
 #include <stdio.h>
 #include <uv.h>

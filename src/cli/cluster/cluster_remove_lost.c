@@ -5,7 +5,7 @@
 #include "cli/cluster/cluster_call.h"
 #include "cli/cluster/findings.h"
 #include "cli/units.h"
-#include "server/clock.h"
+#include "server/system/clock.h"
 
 #include <inttypes.h>
 #include <stdio.h>

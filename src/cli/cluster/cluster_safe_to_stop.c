@@ -1,7 +1,7 @@
 /* `gramme cluster safe-to-stop`: waits until the asked node reports that it may be stopped (admin/stop_check.h). */
 #include "cli/cluster/cluster_call.h"
 #include "cli/cluster/troubles.h"
-#include "server/clock.h"
+#include "server/system/clock.h"
 
 #include <stdio.h>
 #include <uv.h>

@@ -7,7 +7,7 @@
 #include "cli/command.h"
 #include "cli/information.h"
 #include "ring/regions.h"
-#include "server/client.h"
+#include "server/network/client.h"
 
 #include <jansson.h>
 

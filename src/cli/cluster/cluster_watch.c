@@ -1,7 +1,7 @@
 #include "cli/cluster/cluster_call.h"
 #include "base/numbers.h"
 #include "cli/units.h"
-#include "server/clock.h"
+#include "server/system/clock.h"
 
 #include <stdio.h>
 #include <stdlib.h>

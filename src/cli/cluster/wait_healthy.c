@@ -1,7 +1,7 @@
 #include "cli/cluster/wait_healthy.h"
 
 #include "cli/cluster/troubles.h"
-#include "server/clock.h"
+#include "server/system/clock.h"
 
 #include <inttypes.h>
 #include <stdarg.h>

@@ -6,7 +6,7 @@
 #include "cli/copy/rebuild.h"
 #include "rdb/payload.h"
 #include "ring/database.h"
-#include "server/clock.h"
+#include "server/system/clock.h"
 
 #include <inttypes.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 #include "cli/copy/file_window.h"
 
-#include "base/crc64.h"
+#include "base/hashing/crc64.h"
 
 #include <errno.h>
 #include <unistd.h>

@@ -2,7 +2,7 @@
 #ifndef GRAMME_CLI_COPY_KEY_COPY_H
 #define GRAMME_CLI_COPY_KEY_COPY_H
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "rdb/reader.h"
 
 /* A place in a Redis server's replication stream. */

@@ -1,9 +1,9 @@
 #include "cli/copy/pages.h"
 
-#include "base/float_text.h"
+#include "base/text/float_text.h"
 #include "rdb/group.h"
-#include "types/stream_id.h"
-#include "server/clock.h"
+#include "types/streams/stream_id.h"
+#include "server/system/clock.h"
 
 enum { PAGE_COUNT_FIRST = 16, PAGE_COUNT_MAX = 4096, PAGE_BYTES = 1024 * 1024 };
 

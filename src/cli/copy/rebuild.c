@@ -1,6 +1,6 @@
 #include "cli/copy/rebuild.h"
 
-#include "base/float_text.h"
+#include "base/text/float_text.h"
 #include "base/sort.h"
 
 enum { CHUNK_ELEMENTS = 2000, CHUNK_COMMANDS = 250, CHUNK_BYTES = 512 * 1024 };

@@ -3,7 +3,7 @@
 #include "base/name_index.h"
 #include "rdb/format.h"
 #include "rdb/writer.h"
-#include "server/clock.h"
+#include "server/system/clock.h"
 
 #include <errno.h>
 #include <unistd.h>

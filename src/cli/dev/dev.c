@@ -3,7 +3,7 @@
 #include "cli/dev/dev_network.h"
 #include "cli/dev/dev_nodes.h"
 #include "cli/options.h"
-#include "server/clock.h"
+#include "server/system/clock.h"
 #include "server/config/quantities.h"
 
 #include <errno.h>

@@ -4,9 +4,9 @@
 #include "cli/command.h"
 #include "cli/setup/ports.h"
 #include "cli/random_id.h"
-#include "server/memory.h"
+#include "server/system/memory.h"
 #include "server/buffer_printf.h"
-#include "server/folder.h"
+#include "server/storage/folder.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -3,7 +3,7 @@
 #ifndef GRAMME_CLI_DEV_DEV_CLUSTER_H
 #define GRAMME_CLI_DEV_DEV_CLUSTER_H
 
-#include "server/config.h"
+#include "server/config/config.h"
 
 #include <limits.h>
 

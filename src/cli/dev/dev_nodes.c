@@ -2,8 +2,8 @@
 
 #include "cli/command.h"
 #include "cli/remote/reply.h"
-#include "server/client.h"
-#include "server/clock.h"
+#include "server/network/client.h"
+#include "server/system/clock.h"
 
 #include <errno.h>
 #include <fcntl.h>

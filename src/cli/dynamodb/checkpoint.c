@@ -1,6 +1,6 @@
 #include "cli/dynamodb/checkpoint.h"
 
-#include "base/base64url.h"
+#include "base/text/base64url.h"
 #include "base/ensure.h"
 #include "base/numbers.h"
 #include "cli/remote/reply.h"

@@ -2,7 +2,7 @@
 
 #include "dynamodb/operations/table_fields.h"
 #include "items/text.h"
-#include "tables/growth.h"
+#include "tables/growth/growth.h"
 
 static bool index_comes_after_items(const struct table_index *index) {
     return index_is_live_global(index) && index->added_in != 0;

@@ -3,7 +3,7 @@
 #include "cli/remote/reply.h"
 #include "dynamodb/operations/table_fields.h"
 #include "items/number.h"
-#include "server/clock.h"
+#include "server/system/clock.h"
 
 static enum attribute_type defined_type(const struct json_value *description, struct view name) {
     for (const struct json_value *at = member_first(description, "AttributeDefinitions"); at != NULL; at = at->next) {

@@ -1,6 +1,6 @@
 /* Makes a temporary backup of a table, and scans its segments concurrently, each into a data file of its own. The
  * summary is written last, so an export without one is unfinished. */
-#include "base/time_text.h"
+#include "base/text/time_text.h"
 #include "cli/dynamodb/export_files.h"
 #include "cli/dynamodb/export_snapshot.h"
 #include "cli/dynamodb/item_reads.h"
@@ -9,8 +9,8 @@
 #include "cli/stop_signals.h"
 #include "dynamodb/request/item_json.h"
 #include "items/text.h"
-#include "server/clock.h"
-#include "server/folder.h"
+#include "server/system/clock.h"
+#include "server/storage/folder.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -1,7 +1,7 @@
 #include "cli/dynamodb/export_files.h"
 
-#include "base/ascii.h"
-#include "base/base64url.h"
+#include "base/text/ascii.h"
+#include "base/text/base64url.h"
 #include "base/ensure.h"
 #include "server/config/encoding.h"
 

@@ -2,7 +2,7 @@
 
 #include "base/numbers.h"
 #include "cli/stop_signals.h"
-#include "server/clock.h"
+#include "server/system/clock.h"
 
 #include <inttypes.h>
 

@@ -1,4 +1,4 @@
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "base/heap.h"
 #include "cli/dynamodb/files/item_records.h"
 #include "cli/dynamodb/files/overwrite_guard.h"
@@ -7,7 +7,7 @@
 #include "cli/dynamodb/item_reads.h"
 #include "cli/dynamodb/transfer.h"
 #include "dynamodb/request/item_json.h"
-#include "server/clock.h"
+#include "server/system/clock.h"
 #include "tables/layout.h"
 
 #include <inttypes.h>

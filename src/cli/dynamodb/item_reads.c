@@ -1,6 +1,6 @@
 #include "cli/dynamodb/item_reads.h"
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "base/map.h"
 #include "cli/dynamodb/read_limit.h"
 #include "dynamodb/request/item_json.h"

@@ -3,8 +3,8 @@
 #include "cli/dynamodb/export_files.h"
 #include "cli/dynamodb/json_fields.h"
 #include "dynamodb/request/item_json.h"
-#include "server/clock.h"
-#include "server/folder.h"
+#include "server/system/clock.h"
+#include "server/storage/folder.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -2,7 +2,7 @@
 
 #include "base/numbers.h"
 #include "items/text.h"
-#include "server/clock.h"
+#include "server/system/clock.h"
 
 /* A stream keeps its records for 24 hours. */
 enum { STREAM_AGE_MS_MAX = 23 * 3600 * 1000 };

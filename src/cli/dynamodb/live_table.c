@@ -2,10 +2,10 @@
  * a newer one, however the scan and the stream interleave. */
 #include "cli/dynamodb/live_table.h"
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "base/heap.h"
 #include "base/numbers.h"
-#include "cli/dynamodb/aws_client.h"
+#include "cli/dynamodb/aws/aws_client.h"
 #include "cli/dynamodb/definition.h"
 #include "cli/dynamodb/export_files.h"
 #include "cli/dynamodb/item_writer.h"
@@ -15,8 +15,8 @@
 #include "cli/dynamodb/seen_items.h"
 #include "cli/dynamodb/table_extras.h"
 #include "items/text.h"
-#include "server/clock.h"
-#include "tables/growth.h"
+#include "server/system/clock.h"
+#include "tables/growth/growth.h"
 #include "tables/layout.h"
 
 #include <inttypes.h>

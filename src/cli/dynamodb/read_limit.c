@@ -1,7 +1,7 @@
 #include "cli/dynamodb/read_limit.h"
 
 #include "base/numbers.h"
-#include "server/clock.h"
+#include "server/system/clock.h"
 
 enum { UNIT_BYTES = 4096, LARGEST_ITEM_BYTES = 400 * 1024, ROUNDS_PER_S = 2 };
 /* Each page is rounded up to a whole unit, so a few large pages waste less of the rate than many small ones. */

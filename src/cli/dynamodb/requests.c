@@ -1,6 +1,6 @@
 #include "cli/dynamodb/requests.h"
 
-#include "cli/dynamodb/aws_client.h"
+#include "cli/dynamodb/aws/aws_client.h"
 #include "cli/remote/topology.h"
 #include "dynamodb/operations/table_fields.h"
 #include "items/text.h"

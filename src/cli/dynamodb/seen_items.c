@@ -1,6 +1,6 @@
 #include "cli/dynamodb/seen_items.h"
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "base/heap.h"
 
 enum { WORDS_COUNT = 1 << 22, BITS_OF_ITEM = 4, WORD_BITS = 64 };

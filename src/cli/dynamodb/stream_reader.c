@@ -1,9 +1,9 @@
 #include "cli/dynamodb/stream_reader.h"
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "base/heap.h"
 #include "base/numbers.h"
-#include "server/clock.h"
+#include "server/system/clock.h"
 
 #include <stdlib.h>
 

@@ -1,4 +1,4 @@
-#include "base/time_text.h"
+#include "base/text/time_text.h"
 #include "cli/copy/libraries.h"
 #include "cli/dynamodb/transfer.h"
 #include "cli/export/follow_gramme.h"
@@ -8,7 +8,7 @@
 #include "cli/import/redis_endpoint.h"
 #include "cli/remote/topology.h"
 #include "rdb/format.h"
-#include "server/clock.h"
+#include "server/system/clock.h"
 
 enum {
     TARGET,

@@ -2,7 +2,7 @@
 
 #include "cli/export/invalidations.h"
 #include "cli/follow/cut_over.h"
-#include "server/clock.h"
+#include "server/system/clock.h"
 
 enum {
     BATCH_KEYS = 1000,

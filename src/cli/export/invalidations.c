@@ -1,7 +1,7 @@
 #include "cli/export/invalidations.h"
 
 #include "cli/remote/topology.h"
-#include "server/clock.h"
+#include "server/system/clock.h"
 #include "wire/resp/resp_writer.h"
 
 #include <stdio.h>

@@ -3,7 +3,7 @@
 #include "base/heap.h"
 #include "base/name_index.h"
 #include "cli/copy/fetch.h"
-#include "server/clock.h"
+#include "server/system/clock.h"
 
 struct live_export {
     struct remote *gramme;

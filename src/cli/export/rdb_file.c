@@ -5,7 +5,7 @@
 #include "cli/copy/file_window.h"
 #include "rdb/format.h"
 #include "rdb/writer.h"
-#include "server/folder.h"
+#include "server/storage/folder.h"
 
 #include <fcntl.h>
 #include <inttypes.h>

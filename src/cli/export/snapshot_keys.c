@@ -6,8 +6,8 @@
 #include "cli/restore/shown_key.h"
 #include "cli/restore/staging.h"
 #include "ring/database.h"
-#include "server/clock.h"
-#include "server/folder.h"
+#include "server/system/clock.h"
+#include "server/storage/folder.h"
 #include "types/redis_payload.h"
 #include "version/shown.h"
 

@@ -1,6 +1,6 @@
 #include "cli/follow/cut_over.h"
 
-#include "server/clock.h"
+#include "server/system/clock.h"
 
 #include <inttypes.h>
 #include <poll.h>

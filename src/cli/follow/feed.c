@@ -4,7 +4,7 @@
 #include "cli/copy/fetch.h"
 #include "cli/follow/effects.h"
 #include "rdb/file_reader.h"
-#include "server/clock.h"
+#include "server/system/clock.h"
 #include "wire/resp/resp_writer.h"
 
 #include <stdio.h>

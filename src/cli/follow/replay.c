@@ -1,6 +1,6 @@
 #include "cli/follow/replay.h"
 
-#include "server/clock.h"
+#include "server/system/clock.h"
 
 enum { BLOCK_COMMANDS = 250, ROUND_COMMANDS = 2000, ROUND_BYTES = 1024 * 1024, CLOCK_MARGIN_MS = 2000 };
 

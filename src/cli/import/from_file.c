@@ -6,7 +6,7 @@
 #include "cli/import/dump_file.h"
 #include "rdb/file_reader.h"
 #include "rdb/value_reader.h"
-#include "server/clock.h"
+#include "server/system/clock.h"
 
 #include <inttypes.h>
 #include <stdio.h>

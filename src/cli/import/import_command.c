@@ -1,4 +1,4 @@
-#include "cli/dynamodb/aws_client.h"
+#include "cli/dynamodb/aws/aws_client.h"
 #include "cli/dynamodb/live_table.h"
 #include "cli/dynamodb/read_limit.h"
 #include "cli/dynamodb/transfer.h"

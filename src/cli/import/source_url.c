@@ -1,7 +1,7 @@
 #include "cli/import/source_url.h"
 
 #include "cli/remote/reply.h"
-#include "base/ascii.h"
+#include "base/text/ascii.h"
 
 #include <stdio.h>
 

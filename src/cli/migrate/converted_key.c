@@ -7,7 +7,7 @@
 #include "orset/seen.h"
 #include "replica/collections/tree_nodes.h"
 #include "replica/label.h"
-#include "server/clock.h"
+#include "server/system/clock.h"
 #include "version/counter.h"
 #include "version/object_codec.h"
 

@@ -3,9 +3,9 @@
 #include "base/sort.h"
 #include "cli/backup/coverage.h"
 #include "ring/regional_key.h"
-#include "server/backup.h"
-#include "server/old_data.h"
-#include "server/secrecy.h"
+#include "server/storage/backup.h"
+#include "server/storage/old_data.h"
+#include "server/security/secrecy.h"
 #include "store/object_buffer.h"
 #include "store/seal.h"
 

@@ -15,7 +15,7 @@ struct data_folders {
     struct backup_reader *reader; /* merges the copies and hints of all folders */
     struct ring *ring;            /* the newest that a folder has */
     struct arena arena;
-    struct view *old_names; /* of the records that need a migration (server/old_data.h); sorted, each once */
+    struct view *old_names; /* of the records that need a migration (server/storage/old_data.h); sorted, each once */
     size_t old_name_count;
     struct leaf_batch batch; /* that the functions below fill */
     size_t written_bytes;

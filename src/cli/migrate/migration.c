@@ -5,7 +5,7 @@
 #include "cli/migrate/redo_records.h"
 #include "cli/random_number.h"
 #include "cli/restore/pages.h"
-#include "server/old_data.h"
+#include "server/storage/old_data.h"
 #include "store/metadata.h"
 #include "store/summary_log.h"
 

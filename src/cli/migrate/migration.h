@@ -12,7 +12,7 @@
  * A phase begins when the one before it is durable in every folder.
  *
  * Invariants:
- * - No node starts on a folder between MARK and UNMARK (server/old_data.h).
+ * - No node starts on a folder between MARK and UNMARK (server/storage/old_data.h).
  * - A converted record supersedes every copy that it was made from: merging them gives the converted record again. So a
  *   migration that was killed can simply be repeated, and converts nothing twice. */
 #ifndef GRAMME_CLI_MIGRATE_MIGRATION_H

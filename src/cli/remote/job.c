@@ -1,6 +1,6 @@
 #include "cli/remote/job.h"
 
-#include "server/clock.h"
+#include "server/system/clock.h"
 
 #include <stdarg.h>
 #include <stdio.h>

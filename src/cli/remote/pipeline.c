@@ -1,8 +1,8 @@
 #include "cli/remote/pipeline.h"
 
-#include "base/decimal.h"
+#include "base/text/decimal.h"
 #include "cli/remote/reply.h"
-#include "types/stream_id.h"
+#include "types/streams/stream_id.h"
 #include "wire/resp/resp_writer.h"
 
 void pipeline_clear(struct pipeline *pipeline) {

@@ -7,7 +7,7 @@
 #include "cli/remote/job.h"
 #include "cli/remote/pipeline.h"
 #include "cli/remote/reply.h"
-#include "server/client.h"
+#include "server/network/client.h"
 
 enum { REMOTE_CONNECT_MS = 5000, REMOTE_REPLY_MS = 30000 };
 

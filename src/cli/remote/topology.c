@@ -1,6 +1,6 @@
 #include "cli/remote/topology.h"
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "base/heap.h"
 #include "cli/login.h"
 #include "rdb/format.h"

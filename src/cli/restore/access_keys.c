@@ -2,7 +2,7 @@
 
 #include "cli/remote/remote.h"
 #include "items/text.h"
-#include "server/backup_format.h"
+#include "server/storage/backup_format.h"
 #include "users/access_key.h"
 
 enum secret_match { SECRET_SAME, SECRET_OTHER, SECRET_UNKNOWN };

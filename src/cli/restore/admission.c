@@ -9,7 +9,7 @@
 #include "cli/units.h"
 #include "ring/database.h"
 #include "rocksdb/backup/files.h"
-#include "server/clock.h"
+#include "server/system/clock.h"
 
 enum { BATCH_KEYS = 256 };
 

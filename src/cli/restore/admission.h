@@ -1,4 +1,5 @@
-/* Checks that the members' disks have room for a restore, before it writes or deletes anything (base/copy_space.h). */
+/* Checks that the members' disks have room for a restore, before it writes or deletes anything
+ * (base/load/copy_space.h). */
 #ifndef GRAMME_CLI_RESTORE_ADMISSION_H
 #define GRAMME_CLI_RESTORE_ADMISSION_H
 

@@ -1,7 +1,7 @@
 #include "cli/restore/barrier.h"
 
 #include "cli/remote/remote.h"
-#include "server/clock.h"
+#include "server/system/clock.h"
 #include "wire/transactions/commit_poll.h"
 
 enum { POLL_DELAY_MS = 50 };

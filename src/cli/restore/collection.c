@@ -1,12 +1,12 @@
 #include "cli/restore/collection.h"
 
 #include "base/heap.h"
-#include "orset/expired.h"
+#include "orset/ttl/expired.h"
 #include "orset/merge.h"
 #include "orset/upkeep.h"
 #include "types/orset_source.h"
 #include "types/redis_payload.h"
-#include "types/stream_groups.h"
+#include "types/streams/stream_groups.h"
 
 enum { STEP_BYTES = 512 * 1024, NODE_BYTES = 4096 };
 

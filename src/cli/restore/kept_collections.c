@@ -6,8 +6,8 @@
 #include "cli/restore/shown_key.h"
 #include "cli/restore/value_counts.h"
 #include "ring/database.h"
-#include "server/clock.h"
-#include "types/stream_layout.h"
+#include "server/system/clock.h"
+#include "types/streams/stream_layout.h"
 #include "version/shown.h"
 
 enum { BATCH_QUESTIONS = 256, QUESTION_ELEMENTS = 1024, PAGE_ITEMS_MAX = 8192 };

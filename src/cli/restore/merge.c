@@ -12,7 +12,7 @@
 #include "cli/restore/run.h"
 #include "cli/restore/shown_key.h"
 #include "cli/restore/staging.h"
-#include "server/clock.h"
+#include "server/system/clock.h"
 
 #include "base/heap.h"
 #include "base/rng.h"

@@ -3,7 +3,7 @@
 #include "cli/restore/run.h"
 #include "ring/database.h"
 #include "ring/keyspace_name.h"
-#include "server/config.h"
+#include "server/config/config.h"
 
 enum { INTO, PREFIX, DATABASE, TABLE, AS, TIMEOUT, SOURCE, LOGIN = SOURCE + SOURCE_OPTION_COUNT };
 enum { TIMEOUT_S_DEFAULT = 60 };

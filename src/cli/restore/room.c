@@ -3,7 +3,7 @@
 #include "base/numbers.h"
 #include "cli/remote/remote.h"
 #include "cli/restore/sender.h"
-#include "server/clock.h"
+#include "server/system/clock.h"
 
 enum { REFRESH_MS = 200, PAUSE_MS = 20, MILLION = 1000 * 1000 };
 

@@ -1,8 +1,8 @@
-/* Keeps a restore within the room that the members' disks have for copies (base/copy_space.h). */
+/* Keeps a restore within the room that the members' disks have for copies (base/load/copy_space.h). */
 #ifndef GRAMME_CLI_RESTORE_ROOM_H
 #define GRAMME_CLI_RESTORE_ROOM_H
 
-#include "base/copy_space.h"
+#include "base/load/copy_space.h"
 #include "cli/information.h"
 #include "cli/remote/job.h"
 

@@ -10,7 +10,7 @@
 #include "cli/restore/tables.h"
 #include "ring/database.h"
 #include "migration/page.h"
-#include "server/clock.h"
+#include "server/system/clock.h"
 
 #include <inttypes.h>
 #include <stdio.h>

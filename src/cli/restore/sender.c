@@ -4,7 +4,7 @@
 #include "cli/login.h"
 #include "cli/remote/reply.h"
 #include "cli/cluster/troubles.h"
-#include "server/clock.h"
+#include "server/system/clock.h"
 #include "wire/resp/resp_writer.h"
 
 #include <stdio.h>

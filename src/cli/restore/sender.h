@@ -8,7 +8,7 @@
 #include "cli/address.h"
 #include "cli/restore/report.h"
 #include "cli/restore/room.h"
-#include "server/client.h"
+#include "server/network/client.h"
 
 enum { RESTORE_WHY_SIZE = 256 };
 

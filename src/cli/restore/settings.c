@@ -6,7 +6,7 @@
 #include "cli/restore/access_keys.h"
 #include "front/backup_records.h"
 #include "front/shared_settings.h"
-#include "members/users.h"
+#include "members/tables/users.h"
 #include "ring/default_quorums.h"
 #include "ring/keyspace_name.h"
 #include "script/function_table.h"

@@ -3,7 +3,7 @@
 #include "cli/random_number.h"
 #include "cli/restore/shown_key.h"
 #include "ring/database.h"
-#include "server/clock.h"
+#include "server/system/clock.h"
 #include "version/object_codec.h"
 #include "version/shown.h"
 #include "wire/operations/restore_message.h"

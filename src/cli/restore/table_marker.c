@@ -1,6 +1,6 @@
 #include "cli/restore/table_marker.h"
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "cli/dynamodb/definition.h"
 #include "cli/dynamodb/export_files.h"
 #include "dynamodb/operations/table_fields.h"

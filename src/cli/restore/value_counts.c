@@ -1,6 +1,6 @@
 #include "cli/restore/value_counts.h"
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 
 enum { PASS_VALUES = 4 * 1024 * 1024 };
 

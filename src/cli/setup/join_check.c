@@ -6,7 +6,7 @@
 #include "ring/regions.h"
 #include "server/cluster_settings/inherited.h"
 #include "server/cluster_settings/lines.h"
-#include "server/config_users.h"
+#include "server/config/config_users.h"
 
 #include <strings.h>
 

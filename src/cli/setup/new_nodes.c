@@ -12,7 +12,7 @@
 #include "server/config/encoding.h"
 #include "server/config/text_file.h"
 #include "server/config/words.h"
-#include "server/folder.h"
+#include "server/storage/folder.h"
 #include "server/buffer_printf.h"
 
 #include <errno.h>

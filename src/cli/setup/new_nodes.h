@@ -9,7 +9,7 @@
 #ifndef GRAMME_CLI_SETUP_NEW_NODES_H
 #define GRAMME_CLI_SETUP_NEW_NODES_H
 
-#include "server/config.h"
+#include "server/config/config.h"
 
 #include <limits.h>
 

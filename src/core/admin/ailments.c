@@ -1,8 +1,8 @@
 #include "admin/ailments.h"
 
 #include "links/lane.h"
-#include "members/advance.h"
-#include "members/member_records.h"
+#include "members/membership/advance.h"
+#include "members/gossip/member_records.h"
 #include "shared/shard_state.h"
 #include "wire/health/troubles.h"
 

@@ -1,16 +1,16 @@
 #include "admin/findings.h"
 
 #include "admin/backup_age.h"
-#include "members/majorities.h"
+#include "members/gossip/majorities.h"
 #include "wire/resp/text.h"
 #include "links/addresses.h"
 #include "links/detection.h"
-#include "members/data_loss.h"
-#include "members/keyspace_switch.h"
-#include "members/member_records.h"
-#include "members/region_reports.h"
-#include "members/rules.h"
-#include "members/troubles.h"
+#include "members/gossip/data_loss.h"
+#include "members/settings/keyspace_switch.h"
+#include "members/gossip/member_records.h"
+#include "members/gossip/region_reports.h"
+#include "members/membership/rules.h"
+#include "members/gossip/troubles.h"
 #include "shared/shard_state.h"
 
 enum { LAG_MS_MAX = 10000, LAG_UNKNOWN_MS_MAX = 60000 };

@@ -1,10 +1,10 @@
 #include "admin/forced_removal.h"
 
-#include "members/majorities.h"
+#include "members/gossip/majorities.h"
 #include "links/detection.h"
-#include "members/council.h"
-#include "members/data_loss.h"
-#include "members/roster.h"
+#include "members/membership/council.h"
+#include "members/gossip/data_loss.h"
+#include "members/membership/roster.h"
 #include "shared/shard_state.h"
 #include "wire/members/removal_message.h"
 

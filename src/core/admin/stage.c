@@ -2,10 +2,10 @@
 
 #include "admin/zone_joins.h"
 #include "links/lane.h"
-#include "members/council.h"
-#include "members/region_rules.h"
-#include "members/roster.h"
-#include "members/rules.h"
+#include "members/membership/council.h"
+#include "members/membership/region_rules.h"
+#include "members/membership/roster.h"
+#include "members/membership/rules.h"
 #include "shared/shard_state.h"
 
 static bool id_is_zero(struct node_id id) {

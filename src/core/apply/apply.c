@@ -7,7 +7,7 @@
 #include "base/pacer.h"
 #include "orset/part_values.h"
 #include "orset/print.h"
-#include "types/stream_layout.h"
+#include "types/streams/stream_layout.h"
 #include "types/type_call.h"
 #include "version/bit_history.h"
 #include "version/counter.h"

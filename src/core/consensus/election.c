@@ -9,7 +9,7 @@
 #include "consensus/vote_copies.h"
 #include "links/lane.h"
 #include "links/progress.h"
-#include "members/preferred_leader.h"
+#include "members/leaders/preferred_leader.h"
 #include "replica/replica_answers.h"
 #include "replica/sync/trees.h"
 #include "shared/shard_state.h"

@@ -13,7 +13,7 @@
 #include "consensus/stream.h"
 #include "links/lane.h"
 #include "links/progress.h"
-#include "members/preferred_leader.h"
+#include "members/leaders/preferred_leader.h"
 #include "shared/shard_state.h"
 
 enum { RECEIPT_MS = 10000, SWEEP_MS = 1000, KEPT_BUFFER_BYTES = 64 * 1024 };

@@ -3,8 +3,8 @@
 #include "consensus/log_store.h"
 #include "links/lane.h"
 #include "links/member_space.h"
-#include "members/preferred_leader.h"
-#include "members/roster.h"
+#include "members/leaders/preferred_leader.h"
+#include "members/membership/roster.h"
 #include "replica/sync/missed_writes.h"
 #include "shared/shard_state.h"
 

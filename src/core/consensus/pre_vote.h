@@ -6,7 +6,7 @@
 
 /* Only a replica that reads use, and that is in sync, may stand or lead. */
 bool pre_vote_may_stand(const struct shard *shard, struct partition partition);
-/* Whether `a` comes before `b` in the order of members/preferred_leader.h. */
+/* Whether `a` comes before `b` in the order of members/leaders/preferred_leader.h. */
 bool pre_vote_precedes(const struct shard *shard, struct partition partition, struct member_index a,
                        struct member_index b);
 /* Finds the first reachable replica in that order, other than this one. */

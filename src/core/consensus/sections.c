@@ -4,7 +4,7 @@
 #include "consensus/stream.h"
 #include "links/lane.h"
 #include "links/speed.h"
-#include "members/preferred_leader.h"
+#include "members/leaders/preferred_leader.h"
 #include "replica/sync/missed_writes.h"
 #include "replica/sync/trees.h"
 #include "shared/shard_state.h"

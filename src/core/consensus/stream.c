@@ -2,7 +2,7 @@
 
 #include "base/map.h"
 #include "links/lane.h"
-#include "members/preferred_leader.h"
+#include "members/leaders/preferred_leader.h"
 #include "replica/label.h"
 #include "shared/shard_state.h"
 

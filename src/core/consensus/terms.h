@@ -153,7 +153,7 @@ struct leaders {
     uint32_t serving;
     uint32_t current;
     uint32_t next_ahead;    /* the next partition whose election may begin before a request needs it */
-    uint32_t claim_changes; /* of members/preferred_leader.h, when `next_ahead` last started over */
+    uint32_t claim_changes; /* of members/leaders/preferred_leader.h, when `next_ahead` last started over */
     uint64_t elections, failed_elections, appends, confirms;
 };
 

@@ -3,7 +3,7 @@
 #include "consensus/log_store.h"
 #include "consensus/terms.h"
 #include "links/lane.h"
-#include "members/advance.h"
+#include "members/membership/advance.h"
 #include "replica/replica.h"
 #include "shared/shard_state.h"
 

@@ -29,9 +29,7 @@
 /* A write is slow once it has taken this fraction of its deadline. */
 enum { SLOW_DEADLINE_DIVISOR = 4 };
 
-static alarm_handler on_hedge, on_next_step;
-static parked_handler on_loaded;
-static wake_function on_version;
+static alarm_handler on_next_step;
 
 void coordinator_init(struct shard *shard) {
     static const struct leader_host host = {agreement_merge, agreement_ship, agreement_begin_term, agreement_end_term};
@@ -55,10 +53,8 @@ void coordinator_init(struct shard *shard) {
         list_init(&coordinator->by_partition[partition]);
     }
     coordinator->next_step.ring = on_next_step;
-    coordinator->handlers = (struct request_handlers){
-        timeouts_on_deadline, on_hedge, on_loaded, on_version, agreement_propose, agreement_awaits_expiries};
     coordinator->hedge_credit = HEDGE_CREDIT_MAX;
-    fetches_init(&coordinator->large_fetches, read_fetch);
+    fetches_init(&coordinator->large_fetches);
     woken_clients_init(shard->woken_clients);
     logs_init(shard, &host);
 }
@@ -241,7 +237,7 @@ static void request_continue(struct shard *shard, struct request *request) {
     }
 }
 
-static void on_loaded(struct shard *shard, const struct parked *parked) {
+void coordinator_on_loaded(struct shard *shard, const struct parked *parked) {
     struct request *request = request_find(shard, parked->id);
     if (request != NULL) {
         request_continue(shard, request);
@@ -255,7 +251,7 @@ void coordinator_on_stored(struct shard *shard, uint64_t id, bool is_durable) {
     }
 }
 
-static void on_version(struct shard *shard, struct waiter *waiter, bool has_happened) {
+void coordinator_on_version(struct shard *shard, struct waiter *waiter, bool has_happened) {
     (void)has_happened;
     request_continue(shard, CONTAINER_OF(waiter, struct request, waiter));
 }
@@ -298,7 +294,7 @@ void coordinator_tick(struct shard *shard) {
     key_queues_tick(shard);
 }
 
-static void on_hedge(struct shard *shard, struct alarm *alarm) {
+void coordinator_on_hedge(struct shard *shard, struct alarm *alarm) {
     struct request *request = CONTAINER_OF(alarm, struct request, hedge);
     if (request->state == REQUEST_READING) {
         read_on_hedge(shard, request);

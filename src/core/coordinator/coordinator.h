@@ -20,6 +20,10 @@
 #include "shared/origin.h"
 #include "wire/message.h"
 
+struct alarm;
+struct parked;
+struct waiter;
+
 void coordinator_init(struct shard *shard);
 void coordinator_release(struct shard *shard);
 
@@ -44,6 +48,10 @@ void coordinator_on_put_answer(struct shard *shard, const struct source *source,
 void coordinator_on_read_answer(struct shard *shard, const struct source *source, struct view body);
 /* This node's own write is as durable as the keyspace asks, or has failed. */
 void coordinator_on_stored(struct shard *shard, uint64_t id, bool is_durable);
+/* These continue a request when its hedging timer fires, its key has been read from disk, or it can get a version. */
+void coordinator_on_hedge(struct shard *shard, struct alarm *alarm);
+void coordinator_on_loaded(struct shard *shard, const struct parked *parked);
+void coordinator_on_version(struct shard *shard, struct waiter *waiter, bool has_happened);
 void coordinator_tick(struct shard *shard);
 /* A connection to the member has ended or fallen silent. */
 void coordinator_peer_lost(struct shard *shard, struct member_index member);

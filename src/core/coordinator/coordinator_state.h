@@ -15,16 +15,7 @@
 enum { CACHE_WRITE_BUCKETS = 4096, UNLOCKED_WRITE_BUCKETS = 1024 };
 
 /* See routing/read_batch.h. */
-struct operation;
-struct origin;
-struct shard;
-
-/* Starts an ordinary read. `is_forwarded`: another node sent it. */
-typedef void read_router(struct shard *shard, const struct operation *operation, const struct origin *origin,
-                         struct partition partition, bool is_forwarded);
-
 struct read_batches {
-    read_router *route_alone;
     struct map by_id;
     struct list all;
     struct buffer gathered; /* an array of reads that have not started */
@@ -32,22 +23,7 @@ struct read_batches {
     uint64_t answered;
 };
 
-struct object;
-struct request;
-
-/* What continues a request after a wait. These depend on all of its phases, so request.c cannot name them. */
-struct request_handlers {
-    alarm_handler *on_deadline;
-    alarm_handler *on_hedge;
-    parked_handler *on_loaded;
-    wake_function *on_version;
-    /* agreement_propose() and agreement_awaits_expiries(), which begin other requests. */
-    void (*propose)(struct shard *shard, struct request *request, struct view delta, struct hybrid_time latest);
-    bool (*awaits_expiries)(struct shard *shard, struct request *request, const struct object *object);
-};
-
 struct coordinator {
-    struct request_handlers handlers;
     struct map requests; /* by id */
     struct pool request_pool;
 

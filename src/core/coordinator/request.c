@@ -1,6 +1,8 @@
 #include "coordinator/request.h"
 
 #include "consensus/expiry_time.h"
+#include "coordinator/coordinator.h"
+#include "coordinator/deadlines/timeouts.h"
 #include "coordinator/log/attempts.h"
 #include "links/progress.h"
 #include "replica/cache/cache_usage.h"
@@ -107,8 +109,8 @@ struct request *request_new(struct shard *shard, const struct operation *operati
     request->epoch = shard->label->now;
     request->losses = shard->replica->losses[partition.value];
     request->keyspace = keyspace_of_key(shard->options.keyspaces, operation->key);
-    request->deadline.ring = shard->coordinator->handlers.on_deadline;
-    request->hedge.ring = shard->coordinator->handlers.on_hedge;
+    request->deadline.ring = timeouts_on_deadline;
+    request->hedge.ring = coordinator_on_hedge;
     list_init(&request->write.followers);
     request->bytes = operation_keep(shard, operation, &request->operation);
     use_ring(request, shard->ring);
@@ -186,13 +188,13 @@ struct request *request_find_by_wire_id(const struct shard *shard, uint64_t wire
 void request_await_disk(struct shard *shard, struct request *request, enum request_wait wait) {
     ENSURE(request->wait == WAIT_NONE);
     request->wait = wait;
-    replica_park(shard, request->operation.key, shard->coordinator->handlers.on_loaded, request->id);
+    replica_park(shard, request->operation.key, coordinator_on_loaded, request->id);
 }
 
 void request_await_timestamp(struct shard *shard, struct request *request) {
     ENSURE(request->wait == WAIT_NONE);
     request->wait = WAIT_TIMESTAMP;
-    waiter_wait(&request->waiter, &shard->awaiting_versions, shard->coordinator->handlers.on_version);
+    waiter_wait(&request->waiter, &shard->awaiting_versions, coordinator_on_version);
 }
 
 void request_keep(struct shard *shard, struct blob *blob, struct view bytes) {

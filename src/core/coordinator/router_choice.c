@@ -4,8 +4,8 @@
 #include "consensus/terms.h"
 #include "links/lane.h"
 #include "links/member_space.h"
-#include "members/preferred_leader.h"
-#include "members/roster.h"
+#include "members/leaders/preferred_leader.h"
+#include "members/membership/roster.h"
 #include "replica/replica.h"
 #include "shared/shard_state.h"
 

@@ -1,7 +1,7 @@
 /* Decides which node should coordinate an operation. One that needs a leader goes to the first reachable replica in the
- * order of members/preferred_leader.h, which leads or holds an election. A sloppy write goes to the first in the
- * preference list, so that the writes on one side of a network partition meet at one lock. Any replica can coordinate a
- * read without a leader. */
+ * order of members/leaders/preferred_leader.h, which leads or holds an election. A sloppy write goes to the first in
+ * the preference list, so that the writes on one side of a network partition meet at one lock. Any replica can
+ * coordinate a read without a leader. */
 #ifndef GRAMME_CORE_COORDINATOR_ROUTER_CHOICE_H
 #define GRAMME_CORE_COORDINATOR_ROUTER_CHOICE_H
 

@@ -1,8 +1,8 @@
 /* Where the members are. An id is a member's for good, its addresses are not. What it told last is where it is dialed
  * and what is shown of it; before it told anything, what the log says. It is kept beside the log, so that a restart
  * finds it. For itself a node goes by its configuration. What the configuration says of another is tried when dialing
- * that one fails. The first shard hears of changes from the members' records (members/member_records.h), and tells the
- * others. */
+ * that one fails. The first shard hears of changes from the members' records (members/gossip/member_records.h), and
+ * tells the others. */
 #ifndef GRAMME_CORE_LINKS_ADDRESSES_H
 #define GRAMME_CORE_LINKS_ADDRESSES_H
 

@@ -1,6 +1,6 @@
 #include "links/member_space.h"
 
-#include "base/copy_space.h"
+#include "base/load/copy_space.h"
 #include "base/numbers.h"
 #include "ring/regions.h"
 

@@ -1,4 +1,4 @@
-/* The space on each member's disk (base/disk_space.h). A coordinator refuses a write while the replicas still have
+/* The space on each member's disk (base/load/disk_space.h). A coordinator refuses a write while the replicas still have
  * their reserves, and a copy stays within the room of its replicas.
  *
  * A member reports on each connection when it comes up and after every notable change, and repeats the report a few
@@ -22,7 +22,8 @@ uint32_t member_space_count(const struct shard *shard, const struct member_index
                             enum space_level level);
 /* The bytes until SPACE_LOW, or UINT64_MAX if the member is unreachable or has no disk. */
 uint64_t member_space_room(const struct shard *shard, struct member_index member);
-/* How many more bytes copies may store on the member (base/copy_space.h), or UINT64_MAX if its disk does not count. */
+/* How many more bytes copies may store on the member (base/load/copy_space.h), or UINT64_MAX if its disk does not
+ * count. */
 uint64_t member_space_copy_room(const struct shard *shard, struct member_index member);
 /* Whether the partition's linearizable writes can go on while this replica refuses them. */
 bool member_space_others_suffice(const struct shard *shard, struct partition partition);

@@ -12,7 +12,7 @@
 #define GRAMME_CORE_LINKS_ROOM_QUEUE_H
 
 #include "base/list.h"
-#include "base/memory_budget.h"
+#include "base/load/memory_budget.h"
 #include "shared/alarm.h"
 
 /* Set `bytes` and `on_granted`, and leave the rest zero. */

@@ -1,7 +1,7 @@
 #include "members/clock_bound.h"
 
-#include "members/flush.h"
-#include "members/witness.h"
+#include "members/settings/flush.h"
+#include "members/gossip/witness.h"
 #include "shared/shard_state.h"
 #include "links/clocks.h"
 #include "links/impairment.h"

@@ -1,5 +1,5 @@
 /* The bound that this shard's clock may not reach before storage remembers a later one (version/clock.h). Others are
- * told of it, so that they know a store that was rolled back (members/witness.h). */
+ * told of it, so that they know a store that was rolled back (members/gossip/witness.h). */
 #ifndef GRAMME_CORE_MEMBERS_CLOCK_BOUND_H
 #define GRAMME_CORE_MEMBERS_CLOCK_BOUND_H
 

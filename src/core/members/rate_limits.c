@@ -1,7 +1,7 @@
 #include "members/rate_limits.h"
 
 #include "links/lane.h"
-#include "members/users.h"
+#include "members/tables/users.h"
 #include "shared/shard_state.h"
 
 struct rate_limiter *shard_rate_limiter(const struct shard *shard) {

@@ -1,10 +1,10 @@
-/* Connects the shard's rate limiter (base/rate_limiter.h) to those of the other shards and nodes. The core itself
+/* Connects the shard's rate limiter (base/load/rate_limiter.h) to those of the other shards and nodes. The core itself
  * limits nothing: the front ends take the tokens, so background work needs none. */
 #ifndef GRAMME_CORE_MEMBERS_RATE_LIMITS_H
 #define GRAMME_CORE_MEMBERS_RATE_LIMITS_H
 
 #include "base/figure.h"
-#include "base/rate_limiter.h"
+#include "base/load/rate_limiter.h"
 #include "wire/members/demand_message.h"
 
 struct shard;

@@ -5,8 +5,9 @@
  * A wait ends by itself after its time, and the client's node asks again. A lost one therefore costs a moment, and
  * never an element.
  *
- * Leaders also change while nothing fails (members/preferred_leader.h), and the clients must keep their order then. A
- * leader that resigns therefore sends their places to its successor, which keeps each until that client asks again. */
+ * Leaders also change while nothing fails (members/leaders/preferred_leader.h), and the clients must keep their order
+ * then. A leader that resigns therefore sends their places to its successor, which keeps each until that client asks
+ * again. */
 #ifndef GRAMME_CORE_QUEUES_WAITS_H
 #define GRAMME_CORE_QUEUES_WAITS_H
 

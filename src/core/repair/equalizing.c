@@ -2,7 +2,7 @@
 
 #include "regions/shipping.h"
 #include "repair/exchange.h"
-#include "repair/fence.h"
+#include "repair/purge/fence.h"
 #include "replica/sync/informed.h"
 #include "replica/label.h"
 #include "replica/replica.h"

@@ -1,5 +1,5 @@
-/* A shard's part in the switch of a keyspace (members/keyspace_switch.h). The keyspace's keys take no writes meanwhile,
- * so their replicas are equal once each has received what all the others have. Other keys may stay busy.
+/* A shard's part in the switch of a keyspace (members/settings/keyspace_switch.h). The keyspace's keys take no writes
+ * meanwhile, so their replicas are equal once each has received what all the others have. Other keys may stay busy.
  *
  *      DRAINING --epochs have passed--> SHIPPING     COMPARING --has met each replica--> SYNCING --fsync--> EQUAL
  *

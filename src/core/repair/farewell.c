@@ -3,7 +3,7 @@
 #include "base/mutant.h"
 #include "consensus/logs.h"
 #include "links/lane.h"
-#include "members/advance.h"
+#include "members/membership/advance.h"
 #include "repair/filling.h"
 #include "replica/cache/cache_index.h"
 #include "replica/collections/catch_ups.h"

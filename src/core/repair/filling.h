@@ -12,7 +12,7 @@
 #ifndef GRAMME_CORE_REPAIR_FILLING_H
 #define GRAMME_CORE_REPAIR_FILLING_H
 
-#include "base/compress.h"
+#include "base/compression/compress.h"
 #include "base/figure.h"
 #include "base/pool.h"
 #include "replica/sync/ingestion.h"
@@ -28,7 +28,7 @@ enum {
     FILLING_SCAN_BYTES = 64 * 1024,
     FILLING_REQUESTS_MOST = 256, /* that wait here to be served */
     FILLING_JUDGED_MS = 2000, /* after a start nobody is served: time for those who remember to say that this store was
-                                 rolled back (members/witness.h). Found by a seed. */
+                                 rolled back (members/gossip/witness.h). Found by a seed. */
 };
 
 /* NEW: this shard has not held the partition, so it needs no comparison to know that it lacks the data. */

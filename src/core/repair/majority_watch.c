@@ -2,9 +2,9 @@
 
 #include "consensus/leader.h"
 #include "links/lane.h"
-#include "members/data_loss.h"
-#include "members/majorities.h"
-#include "members/roster.h"
+#include "members/gossip/data_loss.h"
+#include "members/gossip/majorities.h"
+#include "members/membership/roster.h"
 #include "regions/shipping.h"
 #include "repair/recovery.h"
 #include "replica/sync/informed.h"

@@ -1,6 +1,6 @@
 /* Notices when a majority of a partition's replicas have lost their data, or were declared dead. Such a majority may
  * have had the only copies of a logged write. The replicas still get in sync and serve again, so the operator has
- * to be told (members/data_loss.h).
+ * to be told (members/gossip/data_loss.h).
  *
  * A replica is *refilling* from a loss until it has met all other replicas. It can be COMPLETE (recovery.h) before
  * that, but the one replica that it has copied may have been behind.
@@ -15,7 +15,7 @@
 #ifndef GRAMME_CORE_REPAIR_MAJORITY_WATCH_H
 #define GRAMME_CORE_REPAIR_MAJORITY_WATCH_H
 
-#include "members/data_loss.h"
+#include "members/gossip/data_loss.h"
 #include "ring/ring.h"
 
 struct shard;

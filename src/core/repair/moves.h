@@ -18,10 +18,10 @@
  * it meets all of them (repair/exchange.h). Its hash tree is the cursor: whatever was cut off goes on where it was.
  *
  * Members tell how far they are in reports, which a node's shards mail to its first one, and which stand in the
- * members' records (members/advance.h, members/member_records.h). What holds: a report of a version speaks for all
- * shards of a node and is durable before it leaves; whoever proposes the next phase has the reports of all awaited
- * members; a member that was excused (declared dead) is not awaited, and nothing that it says counts. What was checked
- * of this is in models/. */
+ * members' records (members/membership/advance.h, members/gossip/member_records.h). What holds: a report of a version
+ * speaks for all shards of a node and is durable before it leaves; whoever proposes the next phase has the reports of
+ * all awaited members; a member that was excused (declared dead) is not awaited, and nothing that it says counts. What
+ * was checked of this is in models/. */
 #ifndef GRAMME_CORE_REPAIR_MOVES_H
 #define GRAMME_CORE_REPAIR_MOVES_H
 

@@ -1,8 +1,8 @@
 #include "repair/readiness.h"
 
 #include "links/lane.h"
-#include "members/member_records.h"
-#include "members/region_reports.h"
+#include "members/gossip/member_records.h"
+#include "members/gossip/region_reports.h"
 #include "repair/recovery.h"
 #include "replica/sync/informed.h"
 #include "replica/replica.h"

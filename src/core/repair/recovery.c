@@ -1,9 +1,9 @@
 #include "repair/recovery.h"
 
 #include "links/lane.h"
-#include "members/data_loss.h"
-#include "members/keyspaces.h"
-#include "members/witness.h"
+#include "members/gossip/data_loss.h"
+#include "members/settings/keyspaces.h"
+#include "members/gossip/witness.h"
 #include "repair/readiness.h"
 #include "replica/sync/informed.h"
 #include "replica/replica.h"

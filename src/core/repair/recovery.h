@@ -5,7 +5,7 @@
  *
  *      UNVERIFIED --every member has greeted it, and none remembers an earlier store--> FIRST
  *          |                                                                              |
- *          +--a member remembers one (members/witness.h), or the driver says so--> REPLACEMENT <--+
+ *          +--a member remembers one (members/gossip/witness.h), or the driver says so--> REPLACEMENT <--+
  *
  * No phase of a move ends without every member, so a store that has missed one is a REPLACEMENT too. Before the
  * first such phase, so is a founder's store that began only after another member had lost its own.
@@ -21,8 +21,8 @@
  * that link, and again whenever a state changes. A peer that says nothing counts as complete.
  *
  * Invariant: a LOST replica becomes COMPLETE only by getting everything that a COMPLETE replica has, or after the loss
- * was reported (members/data_loss.h). A loss is reported only when every owner that was not declared dead is reachable
- * and LOST. The stores of a new cluster are never LOST, so a new cluster reports nothing.
+ * was reported (members/gossip/data_loss.h). A loss is reported only when every owner that was not declared dead is
+ * reachable and LOST. The stores of a new cluster are never LOST, so a new cluster reports nothing.
  *
  * While another region stores data, region_recovery.h decides when a LOST replica is COMPLETE. */
 #ifndef GRAMME_CORE_REPAIR_RECOVERY_H

@@ -1,8 +1,8 @@
 #include "repair/region_recovery.h"
 
 #include "links/lane.h"
-#include "members/data_loss.h"
-#include "members/witness.h"
+#include "members/gossip/data_loss.h"
+#include "members/gossip/witness.h"
 #include "regions/refill_source.h"
 #include "repair/recovery.h"
 #include "replica/sync/informed.h"

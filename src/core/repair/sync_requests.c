@@ -2,7 +2,7 @@
 
 #include "base/mutant.h"
 #include "links/lane.h"
-#include "members/roster.h"
+#include "members/membership/roster.h"
 #include "repair/exchange.h"
 #include "repair/filling.h"
 #include "repair/recovery.h"

@@ -2,7 +2,7 @@
 
 #include "links/lane.h"
 #include "links/sending_scans.h"
-#include "members/roster.h"
+#include "members/membership/roster.h"
 #include "repair/recovery.h"
 #include "replica/cache/horizons.h"
 #include "replica/sync/informed.h"

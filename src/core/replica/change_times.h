@@ -7,7 +7,7 @@
 #ifndef GRAMME_CORE_REPLICA_CHANGE_TIMES_H
 #define GRAMME_CORE_REPLICA_CHANGE_TIMES_H
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "base/identity.h"
 
 enum { CHANGE_TIME_SLOTS = 2048, CHANGE_AGE_MS_MAX = 60 * 1000 };

@@ -1,5 +1,6 @@
 /* When the first replica of a partition has to read its keys again: to purge tombstones, expired values and version
- * entries (repair/reaper.h), to free expired values (repair/expired_values.h), or to count the keys that have expired.
+ * entries (repair/purge/reaper.h), to free expired values (repair/purge/expired_values.h), or to count the keys that
+ * have expired.
  *
  * A key that will be due is *listed* in memory (replica/due_keys.h), and a *pass* reads just that key. If there is no
  * room, the key brings the times of its Merkle segment forward instead. A pass then scans the segment, lists what it

@@ -1,6 +1,6 @@
 /* Labels: the number of the latest fence that this shard has heard of stands on what it sends from its store, and on
  * the hints that it takes. So whoever gets something knows whether that can be from before a fence that has passed, and
- * refuses it then (repair/fence.h). A number is durable here before anything is labelled with it. */
+ * refuses it then (repair/purge/fence.h). A number is durable here before anything is labelled with it. */
 #ifndef GRAMME_CORE_REPLICA_LABEL_H
 #define GRAMME_CORE_REPLICA_LABEL_H
 

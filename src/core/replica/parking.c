@@ -1,6 +1,6 @@
 #include "replica/parking.h"
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "shared/shard_state.h"
 
 void replica_parking_init(struct shard *shard) {

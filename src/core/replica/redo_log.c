@@ -105,7 +105,7 @@ static void forget(struct shard *shard, struct kept_redo *record) {
 /* ---- dropping ---- */
 
 /* The deletion needs no fsync. A record that returns after a crash is replayed, which changes nothing, and the
- * deletion is durable before an epoch passes that could make it harmful (repair/fence.c). */
+ * deletion is durable before an epoch passes that could make it harmful (repair/purge/fence.c). */
 static void drop(struct shard *shard, struct kept_redo *record) {
     struct storage *storage = &shard->options.storage;
     enum durability durability = record->durability == DURABILITY_SYNC ? DURABILITY_INTERVAL : record->durability;

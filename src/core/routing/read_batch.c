@@ -13,6 +13,7 @@
 #include "replica/cache/cache_usage.h"
 #include "replica/replica_answers.h"
 #include "replica/sync/missed_writes.h"
+#include "routing/router.h"
 #include "wire/operations/compare_message.h"
 
 enum { DEADLINE_DIVISOR = 4 };
@@ -56,9 +57,8 @@ struct read_batch {
 
 static alarm_handler on_alarm;
 
-void read_batches_init(struct shard *shard, read_router *route_alone) {
+void read_batches_init(struct shard *shard) {
     struct read_batches *batches = &shard->coordinator->read_batches;
-    batches->route_alone = route_alone;
     map_init(&batches->by_id, 64);
     list_init(&batches->all);
 }
@@ -81,7 +81,7 @@ static void read_alone(struct shard *shard, struct batched_read *read, uint64_t 
         .deadline_ms = left_ms,
     };
     load_ended(shard, read->key.size);
-    shard->coordinator->read_batches.route_alone(shard, &operation, &read->origin, read->partition, false);
+    router_route_key(shard, &operation, &read->origin, read->partition, false);
     blob_give(&shard->blobs, &read->key);
     blob_give(&shard->blobs, &read->object);
 }

@@ -30,7 +30,7 @@ enum {
     READ_BATCH_OBJECT_BYTES_MAX = 2048,
 };
 
-void read_batches_init(struct shard *shard, read_router *route_alone);
+void read_batches_init(struct shard *shard);
 void read_batches_release(struct shard *shard);
 
 /* These two enclose the handling of one piece of input. The second starts the reads that were gathered in between. */

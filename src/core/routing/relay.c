@@ -15,7 +15,7 @@
 #include "coordinator/router_choice.h"
 #include "coordinator/regions/write_scope.h"
 #include "links/lane.h"
-#include "members/flush.h"
+#include "members/settings/flush.h"
 #include "links/progress.h"
 #include "links/speed.h"
 #include "regions/shipping.h"

@@ -3,7 +3,7 @@
 #ifndef GRAMME_CORE_SHARED_BUDGET_H
 #define GRAMME_CORE_SHARED_BUDGET_H
 
-#include "base/memory_budget.h"
+#include "base/load/memory_budget.h"
 
 struct budget {
     struct memory_budget *shared; /* by all shards of the node; NULL: no limit */

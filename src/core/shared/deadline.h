@@ -30,7 +30,7 @@
  * A client can wait longer than that, because these waits have limits of their own and do not count towards the end:
  *
  * - Before the first try, for a turn in the run queue: five seconds, or one deadline if that is longer. A pipeline
- *   waits without a limit (base/run_queue.h).
+ *   waits without a limit (base/load/run_queue.h).
  * - For memory, before the first try or after a result has proved too large: 30 deadlines for each such wait
  *   (front/scheduling/reservations.h), or five for a table's task (tables/task.h). The request then starts again.
  * - For the answer of another shard of the same node: deadline_mail_ms(), which is 24 deadlines. */

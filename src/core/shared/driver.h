@@ -80,10 +80,10 @@ struct shard_options {
     bool is_refilling; /* store_birth.doubts_all: no absence here may be believed until exchange has filled it */
     enum refill_cause refill_cause; /* store_birth.refill_cause */
     bool had_earlier_store;         /* something outside the store says that this node had another one before */
-    bool must_be_new;               /* the node stops if a member remembers another store of it (members/witness.h) */
-    struct view exclusion;          /* store_birth.exclusion: lent for shard_new() only */
-    struct view incidents;          /* store_birth.incidents: lent for shard_new() only */
-    struct view data_loss;          /* store_birth.data_loss: lent for shard_new() only */
+    bool must_be_new;      /* the node stops if a member remembers another store of it (members/gossip/witness.h) */
+    struct view exclusion; /* store_birth.exclusion: lent for shard_new() only */
+    struct view incidents; /* store_birth.incidents: lent for shard_new() only */
+    struct view data_loss; /* store_birth.data_loss: lent for shard_new() only */
     /* From store_birth, lent for shard_new() only. NULL: none. */
     const struct partition_set *damaged;
     const struct partition_set *unverified;

@@ -1,5 +1,6 @@
 /* The floor of a flush: of what was stamped at or below it nothing is left. Whoever opens an object takes off what lies
- * below, so a flush is done at once, and its space is given back later (members/flush.h, repair/flush_sweep.h). */
+ * below, so a flush is done at once, and its space is given back later (members/settings/flush.h,
+ * repair/purge/flush_sweep.h). */
 #ifndef GRAMME_CORE_SHARED_FLOOR_H
 #define GRAMME_CORE_SHARED_FLOOR_H
 

@@ -15,7 +15,7 @@
 #ifndef GRAMME_CORE_SHARED_HASH_TREE_H
 #define GRAMME_CORE_SHARED_HASH_TREE_H
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "ring/database.h"
 #include "version/object.h"
 

@@ -1,6 +1,6 @@
 /* An *incident* is anything that can leave an acknowledged write on just one member of its region: a loss of data, a
  * membership change, or a keyspace with W=1 that changes. A shard remembers only when its last incident ended. A write
- * from after that time cannot have been affected, which repair/expired_values.h relies on.
+ * from after that time cannot have been affected, which repair/purge/expired_values.h relies on.
  *
  *      quiet --incidents_note()--> open --incidents_close()--> quiet
  *

@@ -1,9 +1,9 @@
 /* Load: what a shard takes on, and how much of its time is for itself.
  *
- * Admission. The front ends admit whole commands through the run queue (base/run_queue.h). Behind that, `max-requests`
- * and LOAD_BYTES_MOST are a ceiling for operations on keys, which other shards send too: beyond it, an operation gets
- * BUSY before anything is done for it. From half of it on, and while disks or peers are behind, a connection has one
- * command in flight at a time. When the node's memory is at its limit, values are refused, from
+ * Admission. The front ends admit whole commands through the run queue (base/load/run_queue.h). Behind that,
+ * `max-requests` and LOAD_BYTES_MOST are a ceiling for operations on keys, which other shards send too: beyond it, an
+ * operation gets BUSY before anything is done for it. From half of it on, and while disks or peers are behind, a
+ * connection has one command in flight at a time. When the node's memory is at its limit, values are refused, from
  * clients and from other nodes; deletions and hints on their way home are not.
  *
  * Steps. A step frees its scratch memory only when it ends, and serves nobody else meanwhile. On a single node, or with
@@ -22,10 +22,10 @@
 #ifndef GRAMME_CORE_SHARED_LOAD_H
 #define GRAMME_CORE_SHARED_LOAD_H
 
-#include "base/disk_space.h"
+#include "base/load/disk_space.h"
 #include "base/figure.h"
 #include "base/identity.h"
-#include "base/run_queue.h"
+#include "base/load/run_queue.h"
 #include "shared/alarm.h"
 #include "shared/budget.h"
 #include "wire/operation.h"
@@ -103,7 +103,7 @@ bool load_fits_disk(const struct shard *shard, const struct operation *operation
 bool load_makes_room(const struct operation *operation);
 void load_began(struct shard *shard, size_t bytes);
 void load_ended(struct shard *shard, size_t bytes);
-/* The delay to report with this result (base/work_window.h), or 0. */
+/* The delay to report with this result (base/load/work_window.h), or 0. */
 uint32_t load_delay_to_report_us(struct shard *shard, const struct result *result);
 /* Another node asked something on behalf of a client. */
 void load_asked(struct shard *shard);

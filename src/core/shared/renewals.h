@@ -1,6 +1,6 @@
 /* A write that found a collection alive can be held up for any time, by a long script or a frozen process. Other
- * members may free the collection meanwhile (repair/expired_values.h), so a renewal that is stored too long after the
- * old TTL has ended is not acknowledged. */
+ * members may free the collection meanwhile (repair/purge/expired_values.h), so a renewal that is stored too long after
+ * the old TTL has ended is not acknowledged. */
 #ifndef GRAMME_CORE_SHARED_RENEWALS_H
 #define GRAMME_CORE_SHARED_RENEWALS_H
 

@@ -165,9 +165,9 @@ struct shard {
     struct instant linked_by;      /* see lanes_are_coming_up() */
     struct alarm later;            /* output that may wait has done so (links/lane.h) */
 
-    bool is_rolled_back;        /* its store: it takes nothing in any more (members/witness.h) */
+    bool is_rolled_back;        /* its store: it takes nothing in any more (members/gossip/witness.h) */
     bool has_failed_store;      /* it could stamp the same dot again: writes go to other coordinators */
-    bool has_unsaved_keyspaces; /* `options.keyspaces` is not on disk yet (members/keyspaces.h) */
+    bool has_unsaved_keyspaces; /* `options.keyspaces` is not on disk yet (members/settings/keyspaces.h) */
     uint32_t notify_flags;      /* of `notify-keyspace-events`; 0 if they select no event or no channel */
     struct backup_times backup_times;
     struct load load;

@@ -1,4 +1,4 @@
-/* Work that has been admitted, and goes on in slices of the run queue (base/run_queue.h). It gets the share of one
+/* Work that has been admitted, and goes on in slices of the run queue (base/load/run_queue.h). It gets the share of one
  * user.
  *
  * An alarm begins the work, because the step that asks for it must not be called back. In virtual time the alarm also
@@ -6,7 +6,7 @@
 #ifndef GRAMME_CORE_SHARED_SLICED_WORK_H
 #define GRAMME_CORE_SHARED_SLICED_WORK_H
 
-#include "base/run_queue.h"
+#include "base/load/run_queue.h"
 #include "shared/alarm.h"
 
 enum { WORK_SLICE_NS = 2 * RUN_SLICE_NS };

@@ -6,7 +6,7 @@
 
 #include "base/identity.h"
 #include "base/limits.h"
-#include "base/pattern.h"
+#include "base/text/pattern.h"
 #include "ring/doubt.h"
 #include "ring/keyspace.h"
 #include "version/floors.h"
@@ -61,9 +61,9 @@ static inline bool storage_holds_keys(struct partition partition) {
 enum storage_membership {
     STORAGE_MEMBERSHIP_LOG,
     STORAGE_MEMBERSHIP_PROMISE,
-    STORAGE_MEMBERSHIP_DATA_LOSS,   /* members/data_loss.h */
+    STORAGE_MEMBERSHIP_DATA_LOSS,   /* members/gossip/data_loss.h */
     STORAGE_MEMBERSHIP_EXCLUSION,   /* admin/forced_removal.h */
-    STORAGE_MEMBERSHIP_ROLLED_BACK, /* members/witness.h; it is empty, and any shard may store it */
+    STORAGE_MEMBERSHIP_ROLLED_BACK, /* members/gossip/witness.h; it is empty, and any shard may store it */
     STORAGE_MEMBERSHIP_TABLES,      /* two records for each cluster table */
     STORAGE_MEMBERSHIP_COUNT = STORAGE_MEMBERSHIP_TABLES + 2 * TABLE_COUNT,
 };
@@ -201,7 +201,7 @@ struct storage {
     enum storage_status (*remember_keyspaces)(void *self, struct view table, uint64_t token);
 
     /* Makes a record of what the members agree on durable, as remember_clock() does: the log, or a cluster table; or
-     * what this node promised as an acceptor of either (members/consensus.h). The first shard stores those. */
+     * what this node promised as an acceptor of either (members/paxos/consensus.h). The first shard stores those. */
     enum storage_status (*remember_membership)(void *self, enum storage_membership which, struct view record,
                                                uint64_t token);
 
@@ -211,7 +211,7 @@ struct storage {
     /* Makes the floors of flushes durable, as remember_clock() does. */
     enum storage_status (*remember_flush)(void *self, const struct floors *floors, uint64_t token);
 
-    /* Writes down what others told of their stores (members/witness.h), soon. No event follows. */
+    /* Writes down what others told of their stores (members/gossip/witness.h), soon. No event follows. */
     enum storage_status (*remember_witness)(void *self, struct view list);
 
     /* The bytes of all records. NULL unless they are all in memory. */

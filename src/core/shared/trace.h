@@ -46,7 +46,7 @@ enum trace_kind {
     TRACE_STORE_FAILED,      /* this shard's store accepts no more writes, so it stops coordinating them */
     TRACE_IMPAIRED,          /* peer, which may be this node; text: its symptom, if this shard has seen one */
     TRACE_RECOVERED,         /* peer: it is no longer impaired */
-    TRACE_CLAIMED,           /* this node claims to lead all its partitions (members/preferred_leader.h) */
+    TRACE_CLAIMED,           /* this node claims to lead all its partitions (members/leaders/preferred_leader.h) */
     TRACE_CLAIM_ENDED,       /* text: why */
     TRACE_CLOCK_OFF,         /* this node's clock is too far off its peers' to coordinate */
     TRACE_SUSPECTED,         /* this node's detector suspects peer; text: why that was to be expected, if it was */

@@ -11,7 +11,7 @@
 #include "coordinator/regions/write_scope.h"
 #include "links/lane.h"
 #include "links/notifications.h"
-#include "members/flush.h"
+#include "members/settings/flush.h"
 #include "replica/collections/tree_nodes.h"
 #include "shared/deadline.h"
 #include "shared/kept_operation.h"

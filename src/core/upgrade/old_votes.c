@@ -1,6 +1,6 @@
 #include "upgrade/old_votes.h"
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "wire/log/vote_record.h"
 
 enum { FORMAT_WITHOUT_REWINDS = 1, FORMAT_WITH_REWINDS = 2 };

@@ -4,7 +4,7 @@
 #include "dynamodb/operations/operations.h"
 #include "global/departures.h"
 #include "items/text.h"
-#include "tables/rebuild.h"
+#include "tables/recovery/rebuild.h"
 
 enum { ARN_BYTES_MIN = 37, ARN_BYTES_MAX = 1024, LISTED_MAX = 100 };
 enum backup_type { BACKUP_USER, BACKUP_SYSTEM, BACKUP_OF_AWS, BACKUP_ANY };

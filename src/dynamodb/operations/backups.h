@@ -3,7 +3,7 @@
 #define GRAMME_DYNAMODB_OPERATIONS_BACKUPS_H
 
 #include "dynamodb/operations/table_fields.h"
-#include "tables/snapshot.h"
+#include "tables/recovery/snapshot.h"
 
 enum { RECOVERY_DAYS_MAX = 35 };
 

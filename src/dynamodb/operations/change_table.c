@@ -6,9 +6,9 @@
 #include "global/global.h"
 #include "global/review.h"
 #include "items/text.h"
-#include "tables/growth.h"
-#include "tables/rebuild.h"
-#include "tables/streams.h"
+#include "tables/growth/growth.h"
+#include "tables/recovery/rebuild.h"
+#include "tables/streams/streams.h"
 
 enum { TTL_NAME_BYTES_MAX = 255 };
 

@@ -2,8 +2,8 @@
 #include "dynamodb/operations/operations.h"
 #include "dynamodb/operations/table_fields.h"
 #include "items/text.h"
-#include "tables/growth.h"
-#include "tables/rebuild.h"
+#include "tables/growth/growth.h"
+#include "tables/recovery/rebuild.h"
 
 void read_indexes(struct fields fields, enum index_kind kind, struct definitions definitions, struct table *table) {
     const char *name = kind == INDEX_LOCAL ? "LocalSecondaryIndexes" : "GlobalSecondaryIndexes";

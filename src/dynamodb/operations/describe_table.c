@@ -1,9 +1,9 @@
-#include "base/time_text.h"
+#include "base/text/time_text.h"
 #include "dynamodb/operations/operations.h"
 #include "dynamodb/operations/backups.h"
 #include "global/departures.h"
 #include "items/text.h"
-#include "tables/growth.h"
+#include "tables/growth/growth.h"
 #include "tables/space.h"
 
 enum { LISTED_TABLES_MAX = 100 };

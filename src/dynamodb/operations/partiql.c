@@ -1,5 +1,5 @@
 /* Runs PartiQL statements as the requests that they stand for. */
-#include "base/base64url.h"
+#include "base/text/base64url.h"
 #include "dynamodb/operations/item_access.h"
 #include "dynamodb/operations/operations.h"
 #include "dynamodb/operations/select_plan.h"

@@ -5,7 +5,7 @@
 #include "global/departures.h"
 #include "items/text.h"
 #include "ring/regions.h"
-#include "tables/streams.h"
+#include "tables/streams/streams.h"
 
 /* Terraform recognises a replica that is gone by this text. */
 #define NO_SUCH_REPLICA "Replica specified in the Replica Update or Replica Delete action of the request was not found"

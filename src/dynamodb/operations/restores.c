@@ -1,10 +1,10 @@
 /* Point-in-time recovery, and the two operations that restore a table. */
-#include "base/time_text.h"
+#include "base/text/time_text.h"
 #include "dynamodb/operations/backups.h"
 #include "dynamodb/operations/operations.h"
 #include "items/text.h"
-#include "tables/growth.h"
-#include "tables/rebuild.h"
+#include "tables/growth/growth.h"
+#include "tables/recovery/rebuild.h"
 
 /* Some SDKs drop the fraction of a second. A time that is this close to the recovery period counts as its edge. */
 enum { TOLERANCE_US = 1000 * 1000 };

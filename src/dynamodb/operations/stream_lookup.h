@@ -1,10 +1,11 @@
 /* Finds the streams that a request names. A stream's records are in the buckets of its table, or in those of the
- * table's *heir* once the table is deleted: a backup or a remnant (tables/remnant.h). ListStreams is here too. */
+ * table's *heir* once the table is deleted: a backup or a remnant (tables/streams/remnant.h). ListStreams is here too.
+ */
 #ifndef GRAMME_DYNAMODB_OPERATIONS_STREAM_LOOKUP_H
 #define GRAMME_DYNAMODB_OPERATIONS_STREAM_LOOKUP_H
 
 #include "dynamodb/call.h"
-#include "tables/streams.h"
+#include "tables/streams/streams.h"
 
 struct found_stream {
     const struct table *table; /* the table or its heir; NULL if the call has failed */

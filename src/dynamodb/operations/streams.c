@@ -1,5 +1,5 @@
-/* DynamoDB Streams. tables/shards.h says what a shard is. */
-#include "base/base64url.h"
+/* DynamoDB Streams. tables/streams/shards.h says what a shard is. */
+#include "base/text/base64url.h"
 #include "base/numbers.h"
 #include "base/sort.h"
 #include "dynamodb/operations/operations.h"
@@ -8,9 +8,9 @@
 #include "items/number.h"
 #include "items/text.h"
 #include "tables/bucket.h"
-#include "tables/rebuild.h"
-#include "tables/records.h"
-#include "tables/shards.h"
+#include "tables/recovery/rebuild.h"
+#include "tables/streams/records.h"
+#include "tables/streams/shards.h"
 
 enum { LISTED_MAX = 100, RECORDS_MAX = 1000, RECORDS_BYTES = 1024 * 1024, ITERATOR_LIFE_MS = 15 * 60 * 1000 };
 enum { NUMBER_DIGITS = 20, BUCKET_DIGITS = 8, ITERATOR_BYTES_MAX = 2048 };

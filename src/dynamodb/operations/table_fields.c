@@ -1,7 +1,7 @@
 #include "dynamodb/operations/table_fields.h"
 
 #include "items/text.h"
-#include "tables/growth.h"
+#include "tables/growth/growth.h"
 
 enum { KEY_NAME_BYTES_MAX = 255, DEFINITIONS_MAX = 1000, INCLUDED_MAX = 20, INCLUDED_IN_TABLE_MAX = 100 };
 enum { TAG_KEY_LENGTH_MAX = 128, TAG_VALUE_LENGTH_MAX = 256 };

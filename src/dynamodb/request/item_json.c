@@ -1,6 +1,6 @@
 #include "dynamodb/request/item_json.h"
 
-#include "base/base64url.h"
+#include "base/text/base64url.h"
 #include "items/number.h"
 #include "items/text.h"
 

@@ -1,6 +1,6 @@
 #include "dynamodb/request/json_value.h"
 
-#include "base/utf8.h"
+#include "base/text/utf8.h"
 #include "dynamodb/request/json_surrogates.h"
 
 #include <yajl/yajl_parse.h>

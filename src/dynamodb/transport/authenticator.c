@@ -1,6 +1,6 @@
 #include "dynamodb/transport/authenticator.h"
 
-#include "base/time_text.h"
+#include "base/text/time_text.h"
 #include "users/access_key.h"
 
 void authenticator_set_users(struct authenticator *authenticator, struct view table) {

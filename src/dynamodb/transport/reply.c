@@ -1,7 +1,7 @@
 #include "dynamodb/transport/reply.h"
 
-#include "base/decimal.h"
-#include "base/time_text.h"
+#include "base/text/decimal.h"
+#include "base/text/time_text.h"
 #include "dynamodb/service.h"
 
 #include <zlib.h>

@@ -1,7 +1,7 @@
 #include "dynamodb/transport/session.h"
 
 #include "users/access_key.h"
-#include "base/ascii.h"
+#include "base/text/ascii.h"
 #include "base/heap.h"
 #include "dynamodb/transport/gzip.h"
 #include "users/dynamodb_rules.h"

@@ -1,7 +1,7 @@
 #include "dynamodb/transport/sigv4.h"
 
-#include "base/ascii.h"
-#include "base/time_text.h"
+#include "base/text/ascii.h"
+#include "base/text/time_text.h"
 #include "users/password.h"
 
 #define ALGORITHM "AWS4-HMAC-SHA256"

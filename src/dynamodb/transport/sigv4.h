@@ -2,7 +2,7 @@
 #ifndef GRAMME_DYNAMODB_TRANSPORT_SIGV4_H
 #define GRAMME_DYNAMODB_TRANSPORT_SIGV4_H
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "dynamodb/transport/cryptography.h"
 #include "dynamodb/transport/head.h"
 

@@ -3,7 +3,7 @@
 #define GRAMME_DYNAMODB_TRANSPORT_TRANSPORT_H
 
 #include "base/list.h"
-#include "base/memory_budget.h"
+#include "base/load/memory_budget.h"
 #include "dynamodb/service.h"
 #include "dynamodb/transport/authenticator.h"
 

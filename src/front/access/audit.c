@@ -2,7 +2,7 @@
 
 #include "front/access/users.h"
 #include "front/commands/commands.h"
-#include "front/commands/functions.h"
+#include "front/commands/transactions/functions.h"
 #include "wire/resp/text.h"
 
 enum { ARGUMENT_BYTES_MAX = 256 };

@@ -1,6 +1,6 @@
 #include "front/access/rights.h"
 
-#include "base/pattern.h"
+#include "base/text/pattern.h"
 #include "front/access/categories.h"
 #include "front/commands/commands.h"
 #include "users/dynamodb_rules.h"

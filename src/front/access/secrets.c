@@ -1,9 +1,9 @@
 #include "front/access/secrets.h"
 
-#include "base/ascii.h"
+#include "base/text/ascii.h"
 #include "front/backup_records.h"
 #include "front/commands/commands.h"
-#include "front/commands/keyspaces.h"
+#include "front/commands/admin/keyspaces.h"
 #include "front/monitoring/latency.h"
 #include "front/notifications.h"
 #include "front/shared_settings.h"

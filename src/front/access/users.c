@@ -2,7 +2,7 @@
 
 #include "front/access/denials.h"
 #include "front/commands/commands.h"
-#include "front/commands/functions.h"
+#include "front/commands/transactions/functions.h"
 #include "front/scheduling/scheduling.h"
 #include "front/usage/sessions.h"
 

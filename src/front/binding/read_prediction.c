@@ -1,6 +1,6 @@
 #include "front/binding/read_prediction.h"
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "front/commands/commands.h"
 #include "front/scripts/scripted.h"
 

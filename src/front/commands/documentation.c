@@ -1,5 +1,5 @@
 /* COMMAND and HELP: the command table told to clients, which find keys and choose nodes by it. */
-#include "base/pattern.h"
+#include "base/text/pattern.h"
 #include "front/access/categories.h"
 #include "front/commands/commands.h"
 #include "front/syntax.h"

@@ -1,6 +1,7 @@
 /* GRAMME.DYNAMODB: one request of the DynamoDB API, sent over the Redis protocol. */
 #include "front/commands/commands.h"
 #include "front/access/users.h"
+#include "front/pending/answer.h"
 
 static void finish_request(struct answer *answer) {
     int64_t status = 0;

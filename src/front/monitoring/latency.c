@@ -1,6 +1,6 @@
 #include "front/monitoring/latency.h"
 
-#include "base/units.h"
+#include "base/text/units.h"
 #include "front/call.h"
 
 struct slow_entry {

@@ -11,7 +11,7 @@
 #ifndef GRAMME_FRONT_ORDERING_REREADS_H
 #define GRAMME_FRONT_ORDERING_REREADS_H
 
-#include "front/pending.h"
+#include "front/pending/pending.h"
 
 /* The pending command is that of the call which is being dispatched. */
 void rereads_keep(struct front *front, struct pending *pending, enum read_place place);

@@ -3,6 +3,7 @@
 #include "front/commands/commands.h"
 #include "front/key_consistency.h"
 #include "front/ordering/ordering.h"
+#include "front/pending/answer.h"
 #include "front/transactions/replies.h"
 #include "front/scripts/reports.h"
 #include "front/scripts/scripted.h"

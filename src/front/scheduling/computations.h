@@ -3,7 +3,7 @@
 #ifndef GRAMME_FRONT_SCHEDULING_COMPUTATIONS_H
 #define GRAMME_FRONT_SCHEDULING_COMPUTATIONS_H
 
-#include "front/pending.h"
+#include "front/pending/pending.h"
 
 /* For next(), once all parts of a command that is alone are answered. Runs the kind's compute().
  *

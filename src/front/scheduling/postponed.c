@@ -1,8 +1,8 @@
 #include "front/scheduling/postponed.h"
 
 #include "base/numbers.h"
-#include "front/commands/blocking.h"
-#include "front/pending.h"
+#include "front/commands/collections/blocking.h"
+#include "front/pending/pending.h"
 
 enum postponed_kind { POSTPONED_READ, POSTPONED_WRITE, POSTPONED_DELETE };
 

@@ -1,4 +1,4 @@
-/* Sessions reserve memory from the node's budget (base/memory_budget.h), and wait if there is none.
+/* Sessions reserve memory from the node's budget (base/load/memory_budget.h), and wait if there is none.
  *
  *      NONE --a large command is arriving-------> INPUT: the socket is not read
  *      NONE --a large write or a script is next--> COMMAND: it stays in the input
@@ -12,7 +12,7 @@
 
 #include "base/identity.h"
 #include "base/list.h"
-#include "base/memory_budget.h"
+#include "base/load/memory_budget.h"
 
 struct call;
 struct front;

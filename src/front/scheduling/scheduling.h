@@ -1,5 +1,5 @@
-/* Each Redis connection is a flow of its shard's run queue (base/run_queue.h), in the group of its user. A command that
- * has to wait stays in the session's input, so nothing has been done for it, and its deadline has not begun. */
+/* Each Redis connection is a flow of its shard's run queue (base/load/run_queue.h), in the group of its user. A command
+ * that has to wait stays in the session's input, so nothing has been done for it, and its deadline has not begun. */
 #ifndef GRAMME_FRONT_SCHEDULING_SCHEDULING_H
 #define GRAMME_FRONT_SCHEDULING_SCHEDULING_H
 

@@ -1,7 +1,7 @@
 #include "front/scheduling/user_rate.h"
 
 #include "base/numbers.h"
-#include "base/rate_limiter.h"
+#include "base/load/rate_limiter.h"
 #include "front/commands/commands.h"
 #include "front/access/users.h"
 

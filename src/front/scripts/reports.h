@@ -3,7 +3,7 @@
 #ifndef GRAMME_FRONT_SCRIPTS_REPORTS_H
 #define GRAMME_FRONT_SCRIPTS_REPORTS_H
 
-#include "front/pending.h"
+#include "front/pending/pending.h"
 #include "wire/transactions/script_report.h"
 
 /* ---- where the script runs; see also front_report_begin() ---- */

@@ -1,7 +1,7 @@
 #include "front/scripts/texts.h"
 
 #include "base/codec.h"
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 
 enum { EVICTABLE_COUNT_MAX = 1000, TEXT_PAGE_BYTES = 256 * 1024 };
 

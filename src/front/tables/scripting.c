@@ -1,5 +1,5 @@
 /* The rows of the commands for scripts and functions. */
-#include "front/commands/functions.h"
+#include "front/commands/transactions/functions.h"
 #include "front/table_parts.h"
 
 #define COST_SCRIPT "The script's work, plus reading its keys"

@@ -1,5 +1,5 @@
 /* The rows of the stream commands that do not have exactly one key as their first argument. Their handlers at the key's
- * coordinator are in types/stream_reads.c, stream_xgroup.c and stream_xinfo.c. */
+ * coordinator are in types/streams/stream_reads.c, stream_xgroup.c and stream_xinfo.c. */
 #include "front/commands/commands.h"
 #include "front/table_parts.h"
 

@@ -1,6 +1,6 @@
 #include "front/tracking/invalidations.h"
 
-#include "front/pending.h"
+#include "front/pending/pending.h"
 #include "wire/resp/resp_writer.h"
 
 enum { QUEUE_BYTES_MAX = 1024 * 1024, SEARCHED_BYTES_MAX = 4096 };

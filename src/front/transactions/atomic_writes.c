@@ -2,6 +2,7 @@
 
 #include "front/key_consistency.h"
 #include "front/notifications.h"
+#include "front/pending/answer.h"
 #include "front/transactions/replies.h"
 #include "front/transactions/transaction_plan.h"
 

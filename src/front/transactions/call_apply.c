@@ -1,5 +1,6 @@
 #include "front/transactions/call_apply.h"
 
+#include "front/pending/answer.h"
 #include "types/type_call.h"
 #include "version/object_codec.h"
 #include "version/shown.h"

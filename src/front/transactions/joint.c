@@ -2,6 +2,7 @@
 
 #include "front/commands/commands.h"
 #include "front/key_consistency.h"
+#include "front/pending/answer.h"
 #include "front/scripts/scripted.h"
 #include "ring/database.h"
 #include "wire/transactions/script_message.h"

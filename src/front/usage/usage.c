@@ -1,7 +1,7 @@
 #include "front/usage/usage.h"
 
 #include "base/codec.h"
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "base/numbers.h"
 
 enum {

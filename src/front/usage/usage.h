@@ -8,8 +8,8 @@
 
 #include "base/buffer.h"
 #include "base/identity.h"
-#include "base/sampler.h"
-#include "base/top_counts.h"
+#include "base/load/sampler.h"
+#include "base/load/top_counts.h"
 
 enum usage_kind {
     USAGE_USERS,

@@ -1,5 +1,5 @@
 /* A node's backup usually copies nothing on the data disk, but *pins* the store's files: their space stays in use after
- * a compaction has replaced them. This applies the rules of base/copy_space.h to that space. */
+ * a compaction has replaced them. This applies the rules of base/load/copy_space.h to that space. */
 #ifndef GRAMME_ROCKSDB_BACKUP_PINNED_FILES_H
 #define GRAMME_ROCKSDB_BACKUP_PINNED_FILES_H
 

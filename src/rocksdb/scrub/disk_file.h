@@ -3,7 +3,7 @@
 #ifndef GRAMME_ROCKSDB_SCRUB_DISK_FILE_H
 #define GRAMME_ROCKSDB_SCRUB_DISK_FILE_H
 
-#include "rocksdb/journal_files.h"
+#include "rocksdb/wal/journal_files.h"
 #include "rocksdb/scrub/file_check.h"
 
 enum read_path { READ_FROM_DISK, READ_FROM_CACHE };

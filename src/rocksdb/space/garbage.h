@@ -7,7 +7,7 @@
 #ifndef GRAMME_ROCKSDB_SPACE_GARBAGE_H
 #define GRAMME_ROCKSDB_SPACE_GARBAGE_H
 
-#include "rocksdb/generation.h"
+#include "rocksdb/wal/generation.h"
 #include "rocksdb/space/store_files.h"
 
 #include <pthread.h>

@@ -1,6 +1,6 @@
 #include "rocksdb/space/leftovers.h"
 
-#include "rocksdb/journal_files.h"
+#include "rocksdb/wal/journal_files.h"
 #include "rocksdb/small_file.h"
 
 #include <dirent.h>

@@ -3,7 +3,7 @@
 #include "base/heap.h"
 #include "rocksdb/file_calls.h"
 #include "rocksdb/internal.h"
-#include "rocksdb/journal_files.h"
+#include "rocksdb/wal/journal_files.h"
 #include "rocksdb/space/file_keys.h"
 
 #include <fcntl.h>

@@ -5,7 +5,7 @@
 #include "server/cluster_settings/lines.h"
 #include "server/cluster_settings/sealed_file.h"
 #include "server/config/settings.h"
-#include "server/folder.h"
+#include "server/storage/folder.h"
 
 #include <stdio.h>
 

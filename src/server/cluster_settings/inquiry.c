@@ -1,7 +1,7 @@
 #include "server/cluster_settings/inquiry.h"
 
 #include "admin/operator.h"
-#include "server/joining.h"
+#include "server/discovery/joining.h"
 #include "users/table.h"
 
 #include <stdio.h>

@@ -4,7 +4,7 @@
 #define GRAMME_SERVER_CLUSTER_SETTINGS_INQUIRY_H
 
 #include "core/health.h"
-#include "server/config.h"
+#include "server/config/config.h"
 #include "wire/members/members_message.h"
 
 /* A member's answer, decoded. It must not be copied or moved. */

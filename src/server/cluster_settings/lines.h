@@ -7,7 +7,7 @@
 
 #include "base/codec.h"
 #include "core/health.h"
-#include "server/config.h"
+#include "server/config/config.h"
 
 /* The values are stored. */
 enum line_kind { LINE_PASSWORD, LINE_USER, LINE_KEYSPACE, LINE_SETTING, LINE_MEMBER, LINE_REGION, LINE_KIND_COUNT };

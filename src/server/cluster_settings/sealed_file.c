@@ -2,7 +2,7 @@
 
 #include "base/codec.h"
 #include "server/buffer_printf.h"
-#include "server/folder.h"
+#include "server/storage/folder.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -3,7 +3,7 @@
 #ifndef GRAMME_SERVER_CLUSTER_SETTINGS_SEALED_FILE_H
 #define GRAMME_SERVER_CLUSTER_SETTINGS_SEALED_FILE_H
 
-#include "server/config.h"
+#include "server/config/config.h"
 
 enum sealed_file_status { SEALED_FILE_FOUND, SEALED_FILE_ABSENT, SEALED_FILE_DAMAGED };
 

@@ -5,7 +5,7 @@
 #ifndef GRAMME_SERVER_CONFIG_DISCOVERY_H
 #define GRAMME_SERVER_CONFIG_DISCOVERY_H
 
-#include "server/config.h"
+#include "server/config/config.h"
 
 /* In the data folder: the node's generation in decimal digits. Without the file, the generation is 0. */
 #define DISCOVERY_GENERATION_FILE "generation"

@@ -1,12 +1,12 @@
 #include "server/config/environment.h"
 
-#include "base/ascii.h"
+#include "base/text/ascii.h"
 #include "base/heap.h"
 #include "server/buffer_printf.h"
 #include "server/config/paths.h"
 #include "server/config/settings.h"
 #include "server/config/text_file.h"
-#include "server/config_text.h"
+#include "server/config/config_text.h"
 
 #include <ctype.h>
 #include <stdio.h>

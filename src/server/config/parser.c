@@ -2,7 +2,7 @@
 
 #include "server/config/environment.h"
 #include "server/config/settings.h"
-#include "server/config_text.h"
+#include "server/config/config_text.h"
 
 #include <stdarg.h>
 #include <stdio.h>

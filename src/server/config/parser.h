@@ -4,7 +4,7 @@
 
 #include "base/arena.h"
 #include "base/limits.h"
-#include "server/config.h"
+#include "server/config/config.h"
 #include "server/config/words.h"
 
 enum { QUORUM_READ, QUORUM_WRITE, QUORUM_PRIMARY_READ, QUORUM_PRIMARY_WRITE, QUORUM_COUNT };

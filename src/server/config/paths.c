@@ -1,8 +1,8 @@
 #include "server/config/paths.h"
 
-#include "base/utf8.h"
+#include "base/text/utf8.h"
 #include "server/config/values.h"
-#include "server/folder.h"
+#include "server/storage/folder.h"
 
 #include <limits.h>
 #include <stdio.h>

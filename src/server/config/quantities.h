@@ -2,7 +2,7 @@
 #ifndef GRAMME_SERVER_CONFIG_QUANTITIES_H
 #define GRAMME_SERVER_CONFIG_QUANTITIES_H
 
-#include "base/units.h"
+#include "base/text/units.h"
 
 #define SIZE_BYTES_MAX (UINT64_C(1) << 42)
 enum { SIZE_TEXT_BYTES = 24 };

@@ -1,7 +1,7 @@
 #include "server/config/settings.h"
 
 #include "base/ensure.h"
-#include "base/utf8.h"
+#include "base/text/utf8.h"
 #include "front/backup_records.h"
 #include "front/sentinel.h"
 #include "server/config/environment.h"

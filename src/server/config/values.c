@@ -1,8 +1,8 @@
 #include "server/config/values.h"
 
-#include "base/ascii.h"
+#include "base/text/ascii.h"
 #include "server/config/quantities.h"
-#include "server/config_text.h"
+#include "server/config/config_text.h"
 
 #include <stdio.h>
 

@@ -1,7 +1,7 @@
 #include "server/config/words.h"
 
-#include "base/ascii.h"
-#include "base/utf8.h"
+#include "base/text/ascii.h"
+#include "base/text/utf8.h"
 
 static const char control_character[] = "the line contains a control character";
 static const char open_quote[] = "a value that starts with a quote must end with the same quote; to keep the quote, "

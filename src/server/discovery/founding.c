@@ -1,11 +1,11 @@
 #include "server/discovery/founding.h"
 
-#include "base/ascii.h"
+#include "base/text/ascii.h"
 #include "base/codec.h"
 #include "base/ensure.h"
-#include "server/clock.h"
+#include "server/system/clock.h"
 #include "server/config/discovery.h"
-#include "server/lookup.h"
+#include "server/network/lookup.h"
 #include "version/proof.h"
 
 #include <poll.h>

@@ -14,8 +14,8 @@
 #ifndef GRAMME_SERVER_DISCOVERY_FOUNDING_H
 #define GRAMME_SERVER_DISCOVERY_FOUNDING_H
 
-#include "server/client.h"
-#include "server/config.h"
+#include "server/network/client.h"
+#include "server/config/config.h"
 
 #define FOUNDING_WAITING "The node has no data and is waiting for its cluster"
 

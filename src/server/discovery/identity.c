@@ -1,8 +1,8 @@
 #include "server/discovery/identity.h"
 
 #include "server/config/discovery.h"
-#include "server/folder.h"
-#include "server/log.h"
+#include "server/storage/folder.h"
+#include "server/logging/log.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -7,7 +7,7 @@
 #ifndef GRAMME_SERVER_DISCOVERY_IDENTITY_H
 #define GRAMME_SERVER_DISCOVERY_IDENTITY_H
 
-#include "server/config.h"
+#include "server/config/config.h"
 
 /* The first generation of this node that has not left or been declared dead. `ring` belongs to `log`. */
 uint32_t identity_generation(const struct config *config, const struct membership *log, const struct ring *ring);

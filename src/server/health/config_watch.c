@@ -3,10 +3,10 @@
 #include "base/ensure.h"
 #include "server/config/paths.h"
 #include "server/cluster_settings/sealed_file.h"
-#include "server/config_users.h"
+#include "server/config/config_users.h"
 #include "server/health/file_stamp.h"
 #include "server/health/ignored_settings.h"
-#include "server/log.h"
+#include "server/logging/log.h"
 
 #include <pthread.h>
 #include <stdlib.h>

@@ -2,7 +2,7 @@
 #ifndef GRAMME_SERVER_HEALTH_DISK_USE_H
 #define GRAMME_SERVER_HEALTH_DISK_USE_H
 
-#include "base/disk_space.h"
+#include "base/load/disk_space.h"
 
 #include <stdint.h>
 

@@ -2,7 +2,7 @@
 #ifndef GRAMME_SERVER_HEALTH_FILE_STAMP_H
 #define GRAMME_SERVER_HEALTH_FILE_STAMP_H
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 
 #include <sys/stat.h>
 

@@ -5,7 +5,7 @@
 #define GRAMME_SERVER_HEALTH_IGNORED_SETTINGS_H
 
 #include "core/health.h"
-#include "server/config.h"
+#include "server/config/config.h"
 #include "wire/health/health_report.h"
 
 /* `lines` are those of `config` (server/cluster_settings/lines.h). Reports the first case of each kind. */

@@ -3,9 +3,9 @@
 #include "base/ensure.h"
 #include "base/numbers.h"
 #include "links/speed.h"
-#include "server/clock.h"
-#include "server/loop.h"
-#include "server/node_leaf.h"
+#include "server/system/clock.h"
+#include "server/loop/loop.h"
+#include "server/storage/node_leaf.h"
 
 #include <fcntl.h>
 #include <stdlib.h>

@@ -12,7 +12,7 @@
 #ifndef GRAMME_SERVER_MONITOR_ADMISSION_H
 #define GRAMME_SERVER_MONITOR_ADMISSION_H
 
-#include "server/loop.h"
+#include "server/loop/loop.h"
 #include "server/monitor/state.h"
 
 enum { ADMISSION_ANSWER_BYTES_MOST = 4096, TABLE_REPLY_BYTES_MAX = 256 * 1024 };

@@ -3,7 +3,7 @@
 #include "http/exposition.h"
 #include "links/detector.h"
 #include "server/information.h"
-#include "server/memory.h"
+#include "server/system/memory.h"
 #include "server/monitor/families.h"
 #include "server/monitor/load.h"
 #include "server/monitor/replicas.h"

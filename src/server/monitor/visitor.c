@@ -1,8 +1,8 @@
 #include "server/monitor/visitor.h"
 
 #include "base/codec.h"
-#include "base/time_text.h"
-#include "server/certificates.h"
+#include "base/text/time_text.h"
+#include "server/security/certificates.h"
 #include "tls/names.h"
 
 #include <errno.h>

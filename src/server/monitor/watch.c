@@ -2,7 +2,7 @@
 
 #include "base/ensure.h"
 #include "base/heap.h"
-#include "server/loop.h"
+#include "server/loop/loop.h"
 
 #include <stdlib.h>
 #include <sys/eventfd.h>

@@ -15,7 +15,7 @@ enum {
     TROUBLE_BEGAN_EMPTY = 1 << FINDING_BEGAN_EMPTY, /* its folder was empty, and the others remember one with data */
     /* Never gossiped, but found in the handshake. */
     TROUBLE_OTHER_SECRET = 1 << FINDING_OTHER_SECRET,
-    /* About the cluster, so a node shows it only for itself: members/data_loss.h. */
+    /* About the cluster, so a node shows it only for itself: members/gossip/data_loss.h. */
     TROUBLE_DATA_LOST = 1 << FINDING_DATA_LOST,
 };
 

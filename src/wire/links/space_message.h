@@ -3,7 +3,7 @@
 #define GRAMME_WIRE_LINKS_SPACE_MESSAGE_H
 
 #include "base/codec.h"
-#include "base/disk_space.h"
+#include "base/load/disk_space.h"
 #include "wire/frame.h"
 
 enum { MESSAGE_SPACE = 216 };

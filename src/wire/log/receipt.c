@@ -1,6 +1,6 @@
 #include "wire/log/receipt.h"
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 
 uint64_t process_tag(struct node_id node, uint64_t run) {
     return hash64(view_of(node.bytes, sizeof(node.bytes)), run) | 1;

@@ -1,4 +1,4 @@
-/* A shard sends this when its cluster version has risen (members/cluster_version.h). */
+/* A shard sends this when its cluster version has risen (members/membership/cluster_version.h). */
 #ifndef GRAMME_WIRE_MEMBERS_CLUSTER_VERSION_MESSAGE_H
 #define GRAMME_WIRE_MEMBERS_CLUSTER_VERSION_MESSAGE_H
 

@@ -1,4 +1,4 @@
-/* Words of the agreement on the next entry of a chain (members/consensus.h): bytes and back, little-endian with
+/* Words of the agreement on the next entry of a chain (members/paxos/consensus.h): bytes and back, little-endian with
  * varints. One struct for seven kinds; each says of which version it speaks: that of the sender, the number of entries
  * that it knows. Each kind has two numbers of frames: the membership log's are those of the
  * enum, a cluster table has them CONSENSUS_OF_TABLE further on.
@@ -67,7 +67,7 @@ static inline int ballot_compare(struct ballot a, struct ballot b) {
     return order != 0 ? order : (a.run > b.run) - (a.run < b.run);
 }
 
-/* Whether the ballot belongs to no proposer, and only ends the lesser ones (members/vote_barrier.h). */
+/* Whether the ballot belongs to no proposer, and only ends the lesser ones (members/membership/vote_barrier.h). */
 static inline bool ballot_is_barrier(struct ballot ballot) {
     return ballot_compare(ballot, (struct ballot){.counter = ballot.counter}) == 0;
 }

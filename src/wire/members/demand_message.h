@@ -1,4 +1,4 @@
-/* Carries a report of base/rate_limiter.h, which also encodes its body. */
+/* Carries a report of base/load/rate_limiter.h, which also encodes its body. */
 #ifndef GRAMME_WIRE_MEMBERS_DEMAND_MESSAGE_H
 #define GRAMME_WIRE_MEMBERS_DEMAND_MESSAGE_H
 

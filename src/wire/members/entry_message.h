@@ -1,5 +1,5 @@
-/* A node's vote for its region's entry node (members/entry_node.h). The sender's shards use the same message to report
- * their fitness to its first shard.
+/* A node's vote for its region's entry node (members/leaders/entry_node.h). The sender's shards use the same message to
+ * report their fitness to its first shard.
  *
  *      ENTRY_VOTE = u8 fitness, u8 whether the sender finds its choice usable, id of its choice
  */

@@ -1,5 +1,5 @@
-/* Words of gossip (members/gossip.h): bytes and back, little-endian with varints. A word is a head, of SUMMARY only,
- * and a list that goes on to its end:
+/* Words of gossip (members/gossip/gossip.h): bytes and back, little-endian with varints. A word is a head, of SUMMARY
+ * only, and a list that goes on to its end:
  *
  *      SUMMARY   flags u8, version varint, hash 16 bytes      digests
  *      DIGEST                                                 digests

@@ -1,5 +1,5 @@
-/* A member's record: what it tells all others of itself by gossip (members/member_records.h), and the addresses of
- * members as a node keeps them and its shards tell each other. A record of a later version may have more at its end,
+/* A member's record: what it tells all others of itself by gossip (members/gossip/member_records.h), and the addresses
+ * of members as a node keeps them and its shards tell each other. A record of a later version may have more at its end,
  * which is left alone. */
 #ifndef GRAMME_WIRE_MEMBERS_MEMBER_RECORD_H
 #define GRAMME_WIRE_MEMBERS_MEMBER_RECORD_H
@@ -19,7 +19,7 @@ struct member_addresses {
     char peer[MEMBER_ADDRESS_SIZE];
 };
 
-/* Milliseconds of civil time, 0 for never (members/data_loss.h). */
+/* Milliseconds of civil time, 0 for never (members/gossip/data_loss.h). */
 struct loss_report {
     uint64_t found_ms;        /* the latest loss */
     uint64_t acknowledged_ms; /* the `found_ms` of the latest loss that an operator acknowledged */
@@ -33,7 +33,7 @@ void loss_report_encode(struct buffer *buffer, struct loss_report report);
 /* On false the reader has failed. */
 bool loss_report_decode(struct reader *reader, struct loss_report *ret_report);
 
-/* The member's health (members/troubles.h). */
+/* The member's health (members/gossip/troubles.h). */
 struct member_condition {
     uint64_t troubles;       /* wire/health/troubles.h */
     uint64_t hints;          /* how many it holds for other members, at most UINT32_MAX */

@@ -29,7 +29,7 @@ struct members_seeker {
 void members_write_seeker(struct buffer *buffer, const struct members_seeker *seeker);
 bool members_read_seeker(struct reader *reader, struct members_seeker *ret_seeker);
 
-/* The request in SEEK (server/joining.h). */
+/* The request in SEEK (server/discovery/joining.h). */
 struct members_request {
     struct challenge challenge; /* for the seed */
     uint16_t protocol;          /* the seeker's newest */

@@ -1,13 +1,14 @@
-/* The membership log on its way (members/roster.h): entries that the other end has not got, and what they lead to. */
+/* The membership log on its way (members/membership/roster.h): entries that the other end has not got, and what they
+ * lead to. */
 #ifndef GRAMME_WIRE_MEMBERS_MEMBERSHIP_MESSAGE_H
 #define GRAMME_WIRE_MEMBERS_MEMBERSHIP_MESSAGE_H
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "wire/message.h"
 
 enum membership_message_kind {
     MESSAGE_MEMBERSHIP = 80,
-    MESSAGE_REPORT = 81, /* within a node: how far the sender is with it (members/advance.h) */
+    MESSAGE_REPORT = 81, /* within a node: how far the sender is with it (members/membership/advance.h) */
 };
 
 struct message_membership {

@@ -1,5 +1,5 @@
-/* A question to every shard of every member, and its answers (members/everyone.h), little-endian with varints; and the
- * table of keyspaces as it is passed on (members/keyspaces.h). */
+/* A question to every shard of every member, and its answers (members/settings/everyone.h), little-endian with varints;
+ * and the table of keyspaces as it is passed on (members/settings/keyspaces.h). */
 #ifndef GRAMME_WIRE_MEMBERS_QUESTION_MESSAGE_H
 #define GRAMME_WIRE_MEMBERS_QUESTION_MESSAGE_H
 
@@ -26,7 +26,7 @@ enum question {
     QUESTION_CLUSTER_VERSION,
     /* The table with the version in `time` may have W=1 (shared/incidents.h). */
     QUESTION_AWAIT_KEYSPACES,
-    /* Go on without the absent member (members/absence.h). `time` is the version of the asker's keyspaces. */
+    /* Go on without the absent member (members/settings/absence.h). `time` is the version of the asker's keyspaces. */
     QUESTION_CUT_OFF,
     /* The receiver has missed a FLUSH_HOLD, whose flush may still take effect. It has no reply. */
     QUESTION_FLUSH_HELD,

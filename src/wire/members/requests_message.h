@@ -1,4 +1,5 @@
-/* How many requests the clients of a node have sent, and whether it claims to lead (members/preferred_leader.h).
+/* How many requests the clients of a node have sent, and whether it claims to lead
+ * (members/leaders/preferred_leader.h).
  *
  *      REQUESTS = varint requests, varint avoidable, u8 is saturated    since the sender's last such message
  *      CLAIM    = u16 member, u8 claims                                 a receiver on another node ignores the member

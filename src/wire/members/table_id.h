@@ -1,4 +1,4 @@
-/* The tables that all members agree on (members/cluster_table.h). The numbers are sent between nodes. */
+/* The tables that all members agree on (members/tables/cluster_table.h). The numbers are sent between nodes. */
 #ifndef GRAMME_WIRE_MEMBERS_TABLE_ID_H
 #define GRAMME_WIRE_MEMBERS_TABLE_ID_H
 

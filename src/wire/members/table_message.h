@@ -1,5 +1,5 @@
-/* Messages about a cluster table (members/cluster_table.h). Those about the users are frames of their own. Those about
- * any other table are wrapped in a MESSAGE_OF_TABLE. */
+/* Messages about a cluster table (members/tables/cluster_table.h). Those about the users are frames of their own. Those
+ * about any other table are wrapped in a MESSAGE_OF_TABLE. */
 #ifndef GRAMME_WIRE_MEMBERS_TABLE_MESSAGE_H
 #define GRAMME_WIRE_MEMBERS_TABLE_MESSAGE_H
 

@@ -1,4 +1,4 @@
-/* Whether a node's table of users is one that it may admit clients by (members/users.h). */
+/* Whether a node's table of users is one that it may admit clients by (members/tables/users.h). */
 #ifndef GRAMME_WIRE_MEMBERS_USERS_STANDING_H
 #define GRAMME_WIRE_MEMBERS_USERS_STANDING_H
 

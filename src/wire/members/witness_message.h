@@ -1,4 +1,4 @@
-/* What a node tells of its store, beside what others remember of it in their greetings (members/witness.h).
+/* What a node tells of its store, beside what others remember of it in their greetings (members/gossip/witness.h).
  * Little-endian.
  */
 #ifndef GRAMME_WIRE_MEMBERS_WITNESS_MESSAGE_H

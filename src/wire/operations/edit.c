@@ -1,6 +1,6 @@
 #include "wire/operations/edit.h"
 
-#include "base/float_text.h"
+#include "base/text/float_text.h"
 #include "base/limits.h"
 #include "wire/limit_errors.h"
 

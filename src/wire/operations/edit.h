@@ -4,16 +4,16 @@
  *
  *      fields    BITFIELD, SETBIT: steps that read, set or add to integers among the bits, one after the other
  *      float     INCRBYFLOAT: the text of a number that is added
- *      elements  PFADD: what a HyperLogLog has seen (base/hyperloglog.h)
+ *      elements  PFADD: what a HyperLogLog has seen (base/values/hyperloglog.h)
  *      log       PFMERGE: another HyperLogLog, which is merged into it */
 #ifndef GRAMME_WIRE_OPERATIONS_EDIT_H
 #define GRAMME_WIRE_OPERATIONS_EDIT_H
 
 #include "base/arena.h"
-#include "base/bits.h"
+#include "base/values/bits.h"
 #include "base/blobs.h"
 #include "base/codec.h"
-#include "base/hyperloglog.h"
+#include "base/values/hyperloglog.h"
 #include "wire/events/key_event.h"
 
 enum field_verb { FIELD_GET, FIELD_SET, FIELD_ADD, FIELD_VERB_COUNT };

@@ -1,4 +1,4 @@
-/* Estimates of the CPU time that an operation takes in all shards together, for the run queue (base/run_queue.h).
+/* Estimates of the CPU time that an operation takes in all shards together, for the run queue (base/load/run_queue.h).
  * Measuring each step of a GET would cost more than the estimate's error. Only ratios matter, because the window
  * adapts. The part that sizes cannot predict, such as a script's, is measured and arrives in the result's `work_us`. */
 #ifndef GRAMME_WIRE_OPERATIONS_OPERATION_COST_H

@@ -1,6 +1,6 @@
 #include "wire/regions/region_losses.h"
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "base/limits.h"
 
 /* A later loss must be able to count up from any time that is let in. */

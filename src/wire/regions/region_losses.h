@@ -1,5 +1,5 @@
 /* When each region last lost a majority of some partition's replicas, and which regions have had regional keys
- * (members/data_loss.h).
+ * (members/gossip/data_loss.h).
  *
  *      region losses = u8 regions with keys, losses
  *

@@ -15,7 +15,7 @@
 #ifndef GRAMME_WIRE_REGIONS_REGION_MESSAGE_H
 #define GRAMME_WIRE_REGIONS_REGION_MESSAGE_H
 
-#include "base/compress.h"
+#include "base/compression/compress.h"
 #include "wire/message.h"
 
 enum region_message_kind {

@@ -1,4 +1,4 @@
-/* How far the other regions are behind a shard, a node or a whole region (members/region_reports.h).
+/* How far the other regions are behind a shard, a node or a whole region (members/gossip/region_reports.h).
  *
  *      REGION_REPORT = (varint lag, unknown for, backlog, round trip, bytes received, their rate)* for each region
  */

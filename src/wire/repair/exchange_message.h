@@ -4,7 +4,7 @@
 #define GRAMME_WIRE_REPAIR_EXCHANGE_MESSAGE_H
 
 #include "base/codec.h"
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "base/identity.h"
 #include "wire/repair/eviction_message.h"
 

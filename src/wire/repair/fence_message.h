@@ -1,9 +1,10 @@
-/* Words of the fence (repair/fence.h), and of reaping and pruning (repair/reaper.h), little-endian with varints. */
+/* Words of the fence (repair/purge/fence.h), and of reaping and pruning (repair/purge/reaper.h), little-endian with
+ * varints. */
 #ifndef GRAMME_WIRE_REPAIR_FENCE_MESSAGE_H
 #define GRAMME_WIRE_REPAIR_FENCE_MESSAGE_H
 
 #include "base/codec.h"
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "version/clock.h"
 #include "version/dot.h"
 #include "wire/message.h"
@@ -15,9 +16,9 @@ enum fence_message_kind {
     MESSAGE_CONFIRM = 43,   /* fence `number` has passed since: is it so still, or do you hold nothing? */
     MESSAGE_CONFIRMED = 44, /* of those, the ones of which that is so */
     MESSAGE_REAP = 45,      /* all owners confirmed these: let them go */
-    /* For repair/expired_values.h. A key's `what` is its expiry time and the hash of its TTLs, or the vote and the
-     * stamp of another TTL. `number` is the ring's version. `ground` is the hash of a term in ASK, and otherwise the
-     * end of the last incident. */
+    /* For repair/purge/expired_values.h. A key's `what` is its expiry time and the hash of its TTLs, or the vote and
+     * the stamp of another TTL. `number` is the ring's version. `ground` is the hash of a term in ASK, and otherwise
+     * the end of the last incident. */
     MESSAGE_EXPIRED_ASK = 211,
     MESSAGE_EXPIRED_VOTES = 212,
     MESSAGE_EXPIRED_FREE = 213,
@@ -39,10 +40,10 @@ struct message_fence {
     uint64_t drained; /* nothing that the sender took from a store before that number is left of it */
     uint64_t agreed;  /* every member has, as far as the sender saw */
     uint64_t passed;  /* every member agrees */
-    uint64_t flushed; /* the floor of all databases that the sender keeps (members/flush.h), as an integer */
+    uint64_t flushed; /* the floor of all databases that the sender keeps (members/settings/flush.h), as an integer */
     struct hybrid_time
-        time;             /* of all that was proved here and elsewhere, as far as the sender knows (repair/reaper.h) */
-    uint64_t keyspaces;   /* the version that the sender goes by (members/keyspaces.h) */
+        time; /* of all that was proved here and elsewhere, as far as the sender knows (repair/purge/reaper.h) */
+    uint64_t keyspaces;   /* the version that the sender goes by (members/settings/keyspaces.h) */
     uint64_t wanted;      /* within a node: the number that a shard waits for */
     struct floors floors; /* and of single ones, where these are greater */
 };

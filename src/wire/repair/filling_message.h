@@ -3,7 +3,7 @@
 #define GRAMME_WIRE_REPAIR_FILLING_MESSAGE_H
 
 #include "base/codec.h"
-#include "base/compress.h"
+#include "base/compression/compress.h"
 #include "base/identity.h"
 
 enum filling_message_kind {

@@ -1,5 +1,6 @@
 /* When the internal keys, which hold the DynamoDB tables, last lost a majority of their replicas in each partition
- * (members/data_loss.h). The latest few partitions have their own times, and one earlier time stands for all others.
+ * (members/gossip/data_loss.h). The latest few partitions have their own times, and one earlier time stands for all
+ * others.
  *
  *      losses = varint ms of all partitions, (u16 partition, varint ms after that)*
  *

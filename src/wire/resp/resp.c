@@ -1,6 +1,6 @@
 #include "wire/resp/resp.h"
 
-#include "base/ascii.h"
+#include "base/text/ascii.h"
 
 /* The states of a parser between two bytes:
  *

@@ -4,7 +4,7 @@
 #define GRAMME_WIRE_RESP_RESP_WRITER_H
 
 #include "base/buffer.h"
-#include "base/decimal.h"
+#include "base/text/decimal.h"
 
 enum { RESP_LINE_BYTES_MOST = DECIMAL_BYTES_MOST + 4 /* marker, sign, end of line */ };
 

@@ -2,7 +2,7 @@
 #ifndef GRAMME_WIRE_RESP_TEXT_H
 #define GRAMME_WIRE_RESP_TEXT_H
 
-#include "base/decimal.h"
+#include "base/text/decimal.h"
 #include "base/figure.h"
 
 void text_append_hexadecimal(struct buffer *text, uint64_t number); /* 16 digits */

@@ -1,4 +1,4 @@
-#include "base/base64url.h"
+#include "base/text/base64url.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,4 +1,4 @@
-#include "base/bits.h"
+#include "base/values/bits.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

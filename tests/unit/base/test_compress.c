@@ -1,5 +1,5 @@
 /* What is compressed comes back, and nothing else does. */
-#include "base/compress.h"
+#include "base/compression/compress.h"
 
 #include "base/rng.h"
 

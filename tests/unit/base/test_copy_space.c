@@ -1,7 +1,7 @@
 /* The estimates and the pace of copies. */
-#include "base/copy_space.h"
+#include "base/load/copy_space.h"
 
-#include "base/disk_space.h"
+#include "base/load/disk_space.h"
 #include "base/rng.h"
 
 #include <setjmp.h>

@@ -1,5 +1,5 @@
 /* The levels of a disk that fills and empties. */
-#include "base/disk_space.h"
+#include "base/load/disk_space.h"
 
 #include "base/rng.h"
 

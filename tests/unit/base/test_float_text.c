@@ -1,4 +1,4 @@
-#include "base/float_text.h"
+#include "base/text/float_text.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* Places as numbers and as text, and how far they are apart. The numbers are those that Redis 7.0 gave. */
-#include "base/geohash.h"
+#include "base/values/geohash.h"
 
 #include "base/rng.h"
 

@@ -1,5 +1,5 @@
 /* The counts are those that redis-server 7.0 tells of the same elements, and the strings those that it keeps. */
-#include "base/hyperloglog.h"
+#include "base/values/hyperloglog.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "base/decimal.h"
+#include "base/text/decimal.h"
 
 static bool add_number(struct hyperloglog *log, struct view prefix, uint64_t number) {
     uint8_t text[16 + DECIMAL_BYTES_MOST];

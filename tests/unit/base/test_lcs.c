@@ -1,4 +1,4 @@
-#include "base/lcs.h"
+#include "base/values/lcs.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* How shards divide a limit. Reports arrive one tick late, which is the worst case in a healthy cluster. */
-#include "base/rate_limiter.h"
+#include "base/load/rate_limiter.h"
 
 #include "base/numbers.h"
 #include "base/rng.h"

@@ -1,4 +1,4 @@
-#include "base/run_queue.h"
+#include "base/load/run_queue.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

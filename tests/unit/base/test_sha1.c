@@ -1,4 +1,4 @@
-#include "base/sha1.h"
+#include "base/hashing/sha1.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,8 +1,8 @@
-#include "cli/dynamodb/aws_settings.h"
+#include "cli/dynamodb/aws/aws_settings.h"
 
 #include "cli/dynamodb/export_files.h"
 #include "cli/dynamodb/json_fields.h"
-#include "cli/dynamodb/shell_words.h"
+#include "cli/dynamodb/aws/shell_words.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,10 +1,10 @@
 #include "cli/dynamodb/checkpoint.h"
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "cli/dynamodb/export_files.h"
 #include "cli/dynamodb/live_progress.h"
 #include "items/text.h"
-#include "server/clock.h"
+#include "server/system/clock.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

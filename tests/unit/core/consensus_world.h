@@ -4,7 +4,7 @@
 #ifndef GRAMME_TESTS_UNIT_CORE_CONSENSUS_WORLD_H
 #define GRAMME_TESTS_UNIT_CORE_CONSENSUS_WORLD_H
 
-#include "members/consensus.h"
+#include "members/paxos/consensus.h"
 
 enum {
     NODES_MOST = 8,

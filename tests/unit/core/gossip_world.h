@@ -4,7 +4,7 @@
 #ifndef GRAMME_TESTS_UNIT_CORE_GOSSIP_WORLD_H
 #define GRAMME_TESTS_UNIT_CORE_GOSSIP_WORLD_H
 
-#include "members/gossip.h"
+#include "members/gossip/gossip.h"
 
 enum { GOSSIP_STEP_MS = 10, GOSSIP_BEAT_MS = 100, GOSSIP_BUCKETS = 16 };
 

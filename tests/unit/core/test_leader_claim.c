@@ -1,5 +1,5 @@
 /* When a node claims to lead all its partitions. */
-#include "members/leader_claim.h"
+#include "members/leaders/leader_claim.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

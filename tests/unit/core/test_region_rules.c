@@ -1,5 +1,5 @@
 /* Which membership changes a cluster with regions accepts. */
-#include "members/region_rules.h"
+#include "members/membership/region_rules.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

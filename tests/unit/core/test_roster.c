@@ -1,4 +1,4 @@
-#include "members/roster.h"
+#include "members/membership/roster.h"
 
 #include "base/codec.h"
 

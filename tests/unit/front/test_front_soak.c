@@ -2,7 +2,7 @@
  * nothing is left over. */
 #include "front_world.h"
 
-#include "front/commands/blocking.h"
+#include "front/commands/collections/blocking.h"
 
 #include "base/rng.h"
 #include "front/command.h"

@@ -1,5 +1,5 @@
 /* Who causes the load: sampling, bounded counts, rankings, and who may see which names. */
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "front/usage/ranking.h"
 #include "front/usage/sessions.h"
 #include "front_world.h"

@@ -2,8 +2,8 @@
 #include "global/global.h"
 #include "global/exchange.h"
 #include "items/text.h"
-#include "tables/history.h"
-#include "tables/rebuild.h"
+#include "tables/recovery/history.h"
+#include "tables/recovery/rebuild.h"
 
 #include "tiny_cluster.h"
 

@@ -1,6 +1,6 @@
 /* The TTLs of fields: how they merge, and what reading around expired fields costs. */
 #include "budget.h"
-#include "orset/expiries.h"
+#include "orset/ttl/expiries.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

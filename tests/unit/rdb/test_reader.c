@@ -1,5 +1,5 @@
 /* Strings, checksums and the records of a file. types/test_redis_payload.c covers the encodings of collections. */
-#include "base/decimal.h"
+#include "base/text/decimal.h"
 #include "rdb/reader.h"
 
 #include <setjmp.h>
@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "base/crc64.h"
+#include "base/hashing/crc64.h"
 #include "base/limits.h"
 #include "base/rng.h"
 #include "rdb/file_reader.h"

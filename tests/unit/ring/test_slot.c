@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "base/limits.h"
 
 static unsigned slot(const char *key) {

@@ -1,5 +1,5 @@
 /* A generation against a plain list of what was put into it. */
-#include "rocksdb/generation.h"
+#include "rocksdb/wal/generation.h"
 
 #include "base/codec.h"
 #include "base/rng.h"

@@ -1,8 +1,8 @@
 /* The journal's files after a crash, and after damage. Each test writes some frames as a node does, changes the files
  * behind its back, and reads them again: first the journal alone, then the whole leaf. */
 #include "folder.h"
-#include "rocksdb/journal.h"
-#include "rocksdb/journal_frame.h"
+#include "rocksdb/wal/journal.h"
+#include "rocksdb/wal/journal_frame.h"
 
 #include "base/rng.h"
 #include "store/metadata.h"

@@ -1,7 +1,7 @@
 /* Any one bit of a WAL segment's frames can be corrected, and a search that fails changes nothing. */
-#include "rocksdb/journal_correction.h"
+#include "rocksdb/wal/journal_correction.h"
 
-#include "rocksdb/journal_frame.h"
+#include "rocksdb/wal/journal_frame.h"
 #include "store/object_buffer.h"
 #include "store/seal.h"
 #include "store/leaf.h"

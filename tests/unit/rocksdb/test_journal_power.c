@@ -3,7 +3,7 @@
  * acknowledged as synced. */
 #include "budget.h"
 #include "folder.h"
-#include "rocksdb/journal.h"
+#include "rocksdb/wal/journal.h"
 
 #include "base/rng.h"
 

@@ -2,8 +2,8 @@
  * from the tables, and never wrongly after damage. */
 #include "folder.h"
 #include "rocksdb/internal.h"
-#include "rocksdb/journal.h"
-#include "rocksdb/journal_frame.h"
+#include "rocksdb/wal/journal.h"
+#include "rocksdb/wal/journal_frame.h"
 
 #include "base/rng.h"
 #include "store/patch.h"

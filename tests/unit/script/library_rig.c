@@ -1,6 +1,6 @@
 #include "library_rig.h"
 
-#include "script/libraries.h"
+#include "script/libraries/libraries.h"
 
 #include <lauxlib.h>
 #include <lualib.h>

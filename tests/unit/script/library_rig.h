@@ -1,4 +1,4 @@
-/* Small texts of Lua in a state that has only the libraries of src/script/libraries.h beside Lua's own. */
+/* Small texts of Lua in a state that has only the libraries of src/script/libraries/libraries.h beside Lua's own. */
 #ifndef GRAMME_LIBRARY_RIG_H
 #define GRAMME_LIBRARY_RIG_H
 

@@ -1,7 +1,7 @@
 /* `cjson`, as redis-server 7.0.15 answers. */
 #include "library_rig.h"
 
-#include "script/libraries.h"
+#include "script/libraries/libraries.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

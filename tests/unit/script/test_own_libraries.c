@@ -1,4 +1,4 @@
-#include "script/own_libraries.h"
+#include "script/libraries/own_libraries.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,4 +1,4 @@
-#include "server/cache_budget.h"
+#include "server/storage/cache_budget.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,4 +1,4 @@
-#include "server/certificates.h"
+#include "server/security/certificates.h"
 
 #include "authority.h"
 

@@ -1,5 +1,5 @@
 #include "budget.h"
-#include "server/config.h"
+#include "server/config/config.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* The setting `consistency`, for the default keyspace and in `keyspace` lines. */
-#include "server/config.h"
+#include "server/config/config.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 /* Settings from variables and secret files, `${NAME}`, and what discovery derives. */
-#include "server/config.h"
+#include "server/config/config.h"
 #include "server/config/discovery.h"
-#include "server/folder.h"
+#include "server/storage/folder.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* Configurations as people save and type them. Each form is read as what it means, or refused with the cause. */
-#include "server/config.h"
+#include "server/config/config.h"
 #include "server/config/quantities.h"
 #include "server/config/words.h"
 

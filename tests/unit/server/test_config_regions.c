@@ -1,6 +1,6 @@
 /* `region` lines, and the keyspace options for regions. */
 #include "ring/regions.h"
-#include "server/config.h"
+#include "server/config/config.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,4 +1,4 @@
-#include "server/config_rewrite.h"
+#include "server/config/config_rewrite.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* Users of a configuration: what lines mean, and what their passwords become. */
-#include "server/config_users.h"
+#include "server/config/config_users.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

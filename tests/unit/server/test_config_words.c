@@ -1,6 +1,6 @@
 /* Generated lines and values: a line is split as Redis splits it, and a value that is written is read back. */
 #include "base/rng.h"
-#include "server/config.h"
+#include "server/config/config.h"
 #include "server/config/words.h"
 #include "wire/resp/resp.h"
 

@@ -1,4 +1,4 @@
-#include "server/control_group.h"
+#include "server/system/control_group.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,4 +1,4 @@
-#include "server/folder.h"
+#include "server/storage/folder.h"
 
 #include <errno.h>
 #include <setjmp.h>

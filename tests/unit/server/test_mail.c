@@ -1,4 +1,4 @@
-#include "server/mail.h"
+#include "server/loop/mail.h"
 
 #include "base/limits.h"
 

@@ -1,4 +1,4 @@
-#include "server/repeats.h"
+#include "server/logging/repeats.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

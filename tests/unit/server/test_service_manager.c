@@ -1,4 +1,4 @@
-#include "server/service_manager.h"
+#include "server/system/service_manager.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 /* SigV4 with OpenSSL, on the example in AWS's documentation: a request for IAM's ListUsers. */
 #include "dynamodb/transport/sigv4.h"
-#include "server/hashing.h"
+#include "server/security/hashing.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,4 +1,4 @@
-#include "server/skim.h"
+#include "server/network/skim.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* A shorter slice is asked for only where that does no harm. Each case has a process of its own. */
-#include "server/slice.h"
+#include "server/loop/slice.h"
 
 #include <linux/filter.h>
 #include <linux/seccomp.h>

@@ -3,8 +3,8 @@
 #include "admin/forced_removal.h"
 
 #include "links/lane.h"
-#include "members/data_loss.h"
-#include "members/roster.h"
+#include "members/gossip/data_loss.h"
+#include "members/membership/roster.h"
 #include "shared/shard_state.h"
 #include "sim/world/cluster.h"
 

@@ -1,8 +1,8 @@
 /* Which tables a lost majority in one of 16 partitions affects. */
-#include "tables/rebuild.h"
+#include "tables/recovery/rebuild.h"
 
 #include "idle_run.h"
-#include "members/data_loss.h"
+#include "members/gossip/data_loss.h"
 #include "tables/layout.h"
 
 #include <setjmp.h>

@@ -1,5 +1,5 @@
-/* Changes of the table of users in a small cluster without faults but those of the test (members/users.h). */
-#include "members/users.h"
+/* Changes of the table of users in a small cluster without faults but those of the test (members/tables/users.h). */
+#include "members/tables/users.h"
 
 #include "links/lane.h"
 #include "script/script.h"

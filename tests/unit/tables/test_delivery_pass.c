@@ -1,4 +1,4 @@
-#include "tables/delivery_pass.h"
+#include "tables/indexes/delivery_pass.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,4 +1,4 @@
-#include "tables/strays.h"
+#include "tables/recovery/strays.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

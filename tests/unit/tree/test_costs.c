@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 
 enum { ENTRIES = 10000, LARGE_BYTES = 1 << 20, LONG_KEY_BYTES = 70000 };
 

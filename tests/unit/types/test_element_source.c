@@ -6,7 +6,7 @@
 #include "types/commands.h"
 #include "types/fill.h"
 #include "types/redis_payload.h"
-#include "types/stream_id.h"
+#include "types/streams/stream_id.h"
 #include "wire/limit_errors.h"
 #include "sim/clients/old_elements.h"
 

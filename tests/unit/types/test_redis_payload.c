@@ -13,7 +13,7 @@
 #include "base/limits.h"
 #include "rdb/payload.h"
 #include "rdb/writer.h"
-#include "types/stream_groups.h"
+#include "types/streams/stream_groups.h"
 #include "types/type_call.h"
 
 /* What redis-server 7.0 gives; forms of Redis 5 and 6 were made by hand, and taken by redis-server 7.0. */

@@ -3,7 +3,7 @@
 #include "orset/merge.h"
 #include "orset_rig.h"
 #include "types/orset_source.h"
-#include "types/stream_call.h"
+#include "types/streams/stream_call.h"
 #include "wire/resp/resp_reader.h"
 
 #include <setjmp.h>

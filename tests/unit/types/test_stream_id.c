@@ -1,5 +1,5 @@
 /* Ids of entries: text, names and the order of both. */
-#include "types/stream_id.h"
+#include "types/streams/stream_id.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

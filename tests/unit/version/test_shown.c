@@ -1,6 +1,6 @@
 #include "version/shown.h"
 
-#include "base/hyperloglog.h"
+#include "base/values/hyperloglog.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

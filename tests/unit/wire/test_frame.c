@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "base/rng.h"
 
 static void append_message(struct buffer *buffer, uint8_t kind, struct view body) {

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "base/decimal.h"
+#include "base/text/decimal.h"
 #include "base/rng.h"
 
 /* What a stream of requests came to, as text: arguments in brackets, a slash after each command, "?refusal/" for one

@@ -1,7 +1,7 @@
 #include "cli/dynamodb/files/json_stream.h"
 
 #include "base/heap.h"
-#include "base/utf8.h"
+#include "base/text/utf8.h"
 #include "dynamodb/request/json_surrogates.h"
 #include "items/text.h"
 

@@ -8,7 +8,7 @@
 #include "types/orset_source.h"
 #include "types/recipe.h"
 #include "version/object_codec.h"
-#include "types/stream_groups.h"
+#include "types/streams/stream_groups.h"
 #include "wire/transactions/group_message.h"
 
 enum { SLICE_COST_MAX = 4 * 1024 * 1024 };

@@ -8,6 +8,7 @@
 #include "coordinator/reads/read.h"
 #include "coordinator/writes/versioning.h"
 #include "coordinator/locks/write_obstacle.h"
+#include "coordinator/log/agreement.h"
 #include "coordinator/log/attempts.h"
 #include "links/member_space.h"
 #include "links/progress.h"
@@ -519,7 +520,7 @@ static void propose(struct shard *shard, struct request *request, const struct c
     /* A restore keeps old timestamps, but the key must count as written now (consensus/expiry_time.h). */
     delta.context.greatest = hybrid_time_max(delta.context.greatest, request->write.version.stamp.time);
     const struct hybrid_time latest = hybrid_time_max(delta.context.greatest, object_greatest_time(&draft->object));
-    shard->coordinator->handlers.propose(shard, request, encode(shard, &delta), latest);
+    agreement_propose(shard, request, encode(shard, &delta), latest);
 }
 
 void commit_draft(struct shard *shard, struct request *request, struct copy *copy, struct draft *draft,

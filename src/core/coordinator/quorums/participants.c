@@ -1,6 +1,6 @@
 #include "coordinator/quorums/participants.h"
 
-#include "base/decimal.h"
+#include "base/text/decimal.h"
 #include "links/addresses.h"
 
 static const struct member_index *replicas_of(const struct request *request, enum placement_kind placement,

@@ -14,7 +14,7 @@
 #ifndef GRAMME_CORE_COORDINATOR_QUORUMS_QUORUM_H
 #define GRAMME_CORE_COORDINATOR_QUORUMS_QUORUM_H
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "base/limits.h"
 #include "ring/keyspace.h"
 #include "ring/ring.h"

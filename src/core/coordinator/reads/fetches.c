@@ -1,5 +1,6 @@
 #include "coordinator/reads/fetches.h"
 
+#include "coordinator/reads/read.h"
 #include "coordinator/request.h"
 #include "shared/completions.h"
 
@@ -70,7 +71,7 @@ static void start_waiting(struct shard *shard, struct fetches *fetches) {
         list_remove(&fetch->link);
         list_push_back(&fetches->asked, &fetch->link);
         participant->fetch = FETCH_HAS_ROOM;
-        fetches->ask(shard, request, participant);
+        read_fetch(shard, request, participant);
     }
 }
 
@@ -84,8 +85,8 @@ static void on_poll(struct shard *shard, struct alarm *alarm) {
     }
 }
 
-void fetches_init(struct fetches *fetches, fetch_function *ask) {
-    *fetches = (struct fetches){.poll.ring = on_poll, .ask = ask};
+void fetches_init(struct fetches *fetches) {
+    *fetches = (struct fetches){.poll.ring = on_poll};
     list_init(&fetches->waiting);
     list_init(&fetches->asked);
 }

@@ -13,17 +13,14 @@
 struct participant;
 struct request;
 
-typedef void fetch_function(struct shard *shard, struct request *request, struct participant *participant);
-
 struct fetches {
     struct list waiting;
     struct list asked;
     struct alarm poll;
-    fetch_function *ask;
 };
 
-void fetches_init(struct fetches *fetches, fetch_function *ask);
-/* Calls `ask` in a later step, once there is room for a value of that size. */
+void fetches_init(struct fetches *fetches);
+/* Calls read_fetch() in a later step, once there is room for a value of that size. */
 void fetches_begin(struct shard *shard, struct request *request, struct participant *participant, size_t bytes);
 /* Whether the request is waiting for such room. */
 bool fetches_delay(const struct request *request);

@@ -8,6 +8,7 @@
 #include "coordinator/lifecycle.h"
 #include "coordinator/writes/lifetimes.h"
 #include "coordinator/locks/locks.h"
+#include "coordinator/log/agreement.h"
 #include "coordinator/reads/long_reads.h"
 #include "coordinator/quorums/participants.h"
 #include "coordinator/request_events.h"
@@ -335,7 +336,7 @@ static bool rely_on_copy(struct shard *shard, struct request *request, const str
         (void)object_decode(copy->record.object_bytes, &shard->scratch, &object);
     }
     request_rely_on(shard, request, &object);
-    return !shard->coordinator->handlers.awaits_expiries(shard, request, &object);
+    return !agreement_awaits_expiries(shard, request, &object);
 }
 
 static void use_merged_copy(struct shard *shard, struct request *request, struct copy *copy) {

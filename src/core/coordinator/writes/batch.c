@@ -15,7 +15,7 @@
 #include "coordinator/request_events.h"
 #include "coordinator/writes/versioning.h"
 #include "coordinator/locks/write_obstacle.h"
-#include "members/flush.h"
+#include "members/settings/flush.h"
 #include "queues/waits.h"
 #include "queues/woken_clients.h"
 #include "wire/limit_errors.h"

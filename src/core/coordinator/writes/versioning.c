@@ -6,7 +6,7 @@
 #include "coordinator/locks/key_lock.h"
 #include "links/lane.h"
 #include "members/clock_bound.h"
-#include "members/flush.h"
+#include "members/settings/flush.h"
 #include "replica/cache/cache_index.h"
 #include "replica/label.h"
 #include "version/counter.h"
@@ -47,7 +47,7 @@ static bool is_retired(const struct shard *shard, const struct request *request,
 
 /* ---- dots ---- */
 
-/* A collection's TTL takes no dot, but its claim names the writer (orset/ttl_claims.h). */
+/* A collection's TTL takes no dot, but its claim names the writer (orset/ttl/ttl_claims.h). */
 static bool needs_actor(const struct copy *copy, const struct effect *effect) {
     return effect == NULL ||
            (effect->kind == EFFECT_EXPIRY ? copy->object.collection != NULL : effect->kind != EFFECT_RESTORE);

@@ -13,7 +13,7 @@
 
 #include "base/figure.h"
 #include "replica/collections/collections.h"
-#include "base/compress.h"
+#include "base/compression/compress.h"
 
 /* Of background catch-ups. */
 struct catch_up_queue {

@@ -7,8 +7,8 @@
  * A GROWING or COMPLETE tree is discarded when its lease ends, or the replica loses data of the partition. A DURABLE
  * one is discarded two garbage-collection epochs after its lease has ended.
  *
- * A crash leaves nothing of a tree that is not DURABLE but nodes for the sweep (repair/node_sweep.h). A log entry may
- * name a DURABLE tree, whose header is in a record among the partition's nodes (wire/transactions/staged_record.h).
+ * A crash leaves nothing of a tree that is not DURABLE but nodes for the sweep (repair/purge/node_sweep.h). A log entry
+ * may name a DURABLE tree, whose header is in a record among the partition's nodes (wire/transactions/staged_record.h).
  *
  * Invariants:
  * - A write that installs a staged tree is applied with the complete tree, or not at all, unless every replica has lost

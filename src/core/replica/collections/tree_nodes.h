@@ -22,7 +22,7 @@ struct tree_nodes {
     struct map owners; /* struct pin_owner by generation */
     struct pool pin_pool;
     struct pool owner_pool;
-    bool *has_orphans;     /* by partition: a header with nodes may have been deleted (repair/node_sweep.h) */
+    bool *has_orphans;     /* by partition: a header with nodes may have been deleted (repair/purge/node_sweep.h) */
     uint32_t orphaned;     /* partitions */
     bool notes_births;     /* the node sweep is running, and must spare the generations that begin meanwhile */
     struct buffer born;    /* uint64_t */

@@ -4,7 +4,7 @@
  *
  * The replica's memory suffices. A purge that waits for epoch n was proved before n began, and a hint moves to n only
  * if it was sent after that. The deferral thus falls between the replica's proof and its confirmation, which count only
- * if they come from one incarnation (repair/reaper.h).
+ * if they come from one incarnation (repair/purge/reaper.h).
  *
  * Invariant: nothing is purged from a key while a hint exists that may be older than the proof. */
 #ifndef GRAMME_CORE_REPLICA_HINTS_DEFERRED_HINTS_H

@@ -5,7 +5,7 @@
 #include "coordinator/locks/locks.h"
 #include "coordinator/writes/merge_write.h"
 #include "coordinator/quorums/participants.h"
-#include "members/flush.h"
+#include "members/settings/flush.h"
 #include "replica/collections/collections.h"
 #include "replica/collections/staging.h"
 #include "replica/unsynced_batches.h"

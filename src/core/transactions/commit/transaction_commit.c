@@ -5,7 +5,7 @@
 #include "routing/router.h"
 #include "coordinator/regions/write_scope.h"
 #include "links/progress.h"
-#include "members/flush.h"
+#include "members/settings/flush.h"
 #include "regions/shipping.h"
 #include "replica/collections/staging.h"
 #include "replica/label.h"
