@@ -26,7 +26,7 @@ LINE_MAX = 120
 CELL_MAX = 120
 CHART = "docs/performance.svg"
 REFERENCE = "docs/reference/"
-GLOSSARY_PAGE = "docs/concepts.md"
+GLOSSARY_PAGE = "GLOSSARY.md"
 
 # Terms that the source code still uses, and what the manual says instead. Terms that also have an everyday meaning
 # (floor, fence, exchange) are left to reviewers.

@@ -33,7 +33,7 @@ MISTAKES = [
     (GUIDE, "[a]: gone.md", "gone.md: no such file"),
     (GUIDE, "[a](../build/ignored.md)", "ignored.md: no such file"),
     (GUIDE, "[`a`](#gone)", "#gone: no such heading"),
-    (GUIDE, "[a](concepts.md#guide)", "#guide: no such heading"),
+    (GUIDE, "[a](../GLOSSARY.md#guide)", "#guide: no such heading"),
     ("src/council.c", f"/* {GONE} */", "gone.md: no such file"),
     (GUIDE, LONG, "wrap it"),
     (GUIDE, f"| a |\n|---|\n| {LONG} |", "a cell has 149"),
