@@ -1,5 +1,12 @@
-# Backs up the cluster of kubernetes.yaml every hour, and uploads each backup to a restic repository. Create the two
-# Secrets first; the manual's page on archives has the steps.
+# Backs up the cluster of kubernetes.yaml every hour, and uploads each backup to a restic repository. Put the variables
+# of restic into the file archive.env, and run:
+#
+#     kubectl create secret generic gramme-archive --from-env-file=archive.env
+#     kubectl exec gramme-0 -- cat /var/lib/gramme/tls/ca.crt >ca.crt
+#     kubectl create secret generic gramme-ca --from-file=ca.crt
+#     kubectl apply -f examples/containers/backup-cronjob.yaml
+#
+# For sftp:, also mount a Secret with the files id_ed25519 and known_hosts at /var/lib/gramme/.ssh.
 apiVersion: batch/v1
 kind: CronJob
 metadata:

@@ -46,7 +46,7 @@ struct event_check {
     uint64_t crash_ms;        /* of DEMAND_FAILOVER */
     uint64_t expiries;        /* that had to be announced */
     uint64_t near_crash;      /* that were excused, because they came just before the crash */
-    uint64_t missed_renewals; /* `expired` events that were excused (docs/guide/notifications.md) */
+    uint64_t missed_renewals; /* `expired` events that were excused (docs/guide/cache.md) */
 };
 
 /* Call this when all TTLs have passed. Returns the violation, or NULL. */

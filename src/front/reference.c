@@ -13,9 +13,9 @@ static const char *const introduction[] = {
     "keyspace; see [Concepts](../concepts.md). A command that reads a key before it writes runs at the key's "
     "coordinator, which orders such commands. Apart from that, a command without a note "
     "behaves as in Redis. See also [Compatibility](../guide/compatibility.md), [Errors](../guide/errors.md) and "
-    "[Limitations](../limitations.md).",
+    "[Guarantees and limits](../guarantees.md).",
     "**The notes on quorums, siblings, concurrent writes and network partitions describe eventually consistent keys,** "
-    "the default. Commands on [linearizable keys](../guide/linearizable.md#what-is-different) take effect in one order "
+    "the default. Commands on [linearizable keys](../guide/transactions.md#what-is-different) take effect in one order "
     "whatever fails, or get an error. A pop whose reply is lost or is `-INDOUBT` can lose its element there too.",
     "Costs count a request to a quorum as O(1). Every command on a key also reads or writes the key's stored object, "
     "which is the whole value of a string. For collections, N is the size of the collection, and M is the number of "
@@ -42,12 +42,13 @@ static const struct section sections[] = {
     {.title = "Hashes", .group = GROUP_HASH},
     {.title = "Lists",
      .group = GROUP_LIST,
-     .introduction = "To use a list as a work queue, read [Queues and locks](../guide/queues-and-locks.md)."},
+     .introduction = "To use a list as a work queue, read [Queues and locks](../guide/transactions.md#queues)."},
     {.title = "Sets", .group = GROUP_SET},
     {.title = "Sorted sets", .group = GROUP_SORTED_SET},
     {.title = "Streams",
      .group = GROUP_STREAM,
-     .introduction = "To share the work on a stream, read [Consumer groups](../guide/consumer-groups.md)."},
+     .introduction =
+         "To share the work on a stream, read [Consumer groups](../guide/transactions.md#consumer-groups)."},
     {.title = "Geospatial indexes", .group = GROUP_GEO, .introduction = "A geospatial index is a sorted set."},
     {.title = "HyperLogLogs", .group = GROUP_HYPERLOGLOG},
     {.title = "Keys", .group = GROUP_GENERIC},

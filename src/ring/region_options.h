@@ -1,4 +1,4 @@
-/* The options of a keyspace that matter only in a cluster with several regions (docs/guide/regions.md). */
+/* The options of a keyspace that matter only in a cluster with several regions (docs/operations/regions.md). */
 #ifndef GRAMME_RING_REGION_OPTIONS_H
 #define GRAMME_RING_REGION_OPTIONS_H
 

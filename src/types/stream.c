@@ -513,7 +513,7 @@ static void type_xsetid(struct type_call *call) {
     "protect a group that only the other side of a network partition knows."
 #define TRIMS                                                                                                          \
     " `~` trims exactly, as `=` does, and `LIMIT` caps the number of entries removed. `ACKED` can "                    \
-    "[remove fewer](../guide/consumer-groups.md#deleting-finished-entries) than in Redis."
+    "[remove fewer](../guide/transactions.md#deleting-finished-entries) than in Redis."
 
 static const struct type_command rows[] = {
     ON_KEY("xadd", type_xadd, TYPE_ADDS, -5, ADD_FLAGS, GROUP_STREAM, ONE_KEY(KEY_RW | KEY_UPDATE), TIP_RANDOM_OUTPUT,

@@ -1,5 +1,5 @@
 // Usage: glide.js PORT...
-// Checks what docs/guide/compatibility.md says about valkey-glide. Prints the port that the standalone client
+// Checks what docs/guide/connect.md says about valkey-glide. Prints the port that the standalone client
 // uses, and goes on when standard input ends. The caller has killed that node by then.
 'use strict';
 

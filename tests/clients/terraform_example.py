@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Applies the manual's Terraform example, checks that a second plan is empty, and destroys the table.
+"""Applies examples/dynamodb/main.tf, checks that a second plan is empty, and destroys the table.
 
 Debian has no Terraform, so no suite runs this. The arguments go to `terraform init`, such as -plugin-dir=FOLDER."""
 
@@ -8,7 +8,7 @@ import subprocess
 import sys
 import tempfile
 
-from manual_programs import environment, programs
+from manual_programs import EXAMPLES, environment, for_node
 from support.dynamodb_client import Client
 from support.sandbox import sandbox
 
@@ -19,8 +19,7 @@ def main():
             subprocess.run(["terraform", *arguments], cwd=folder, check=True, timeout=300,
                            env=dict(environment(node.port), HOME=folder, CHECKPOINT_DISABLE="1"))
 
-        example, = programs("first-program.md", "hcl", node.port)
-        pathlib.Path(folder, "main.tf").write_text(example, "utf-8")
+        pathlib.Path(folder, "main.tf").write_text(for_node(EXAMPLES / "main.tf", node.port), "utf-8")
         terraform("init", *sys.argv[1:])
         terraform("apply", "-auto-approve")
         assert Client(node).ListTables()["TableNames"] == ["sessions"]

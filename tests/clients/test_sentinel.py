@@ -19,7 +19,7 @@ from servers import Secure, USER, PASSWORD, harness
 from test_clients import INSTALLED, install_npm_clients
 
 RECOVERY_S = 3
-SIDEKIQ_7_FREEZE_S = 5  # docs/guide/sentinel.md says why no server could make it three
+SIDEKIQ_7_FREEZE_S = 5  # docs/guide/connect.md says why no server could make it three
 APPLICATIONS = {
     "redis-py": [sys.executable, "redis_py_app.py"],
     "ioredis": ["node", "ioredis_app.js", "ioredis"],

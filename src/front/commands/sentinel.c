@@ -271,7 +271,7 @@ static const struct command sentinel_rows[] = {
      UNDOCUMENTED, PARENT_OF(sentinel_table)},
     {"role", run_role, 1, SETUP_FLAGS | COMMAND_FAST | COMMAND_ACL_ADMIN, GROUP_SERVER, NO_KEYS, NULL, "2.8.12",
      "Reports the role that Sentinel clients expect of this node", COST_CONSTANT,
-     "Reports `master`. To the hosts of [Sentinel clients](../guide/sentinel.md#reading-from-replicas), all but the "
+     "Reports `master`. To the hosts of [Sentinel clients](../guide/connect.md#reading-from-replicas), all but the "
      "entry node report `slave` on their ordinary port, and still accept writes.",
      LEAF},
 };

@@ -5,7 +5,7 @@
  *     messages   overlap, because they all take the same path
  *     writes     run as one transaction, with any reads and messages between them (runs.h)
  *
- * docs/guarantees.md lists the cases in which commands on different keys overlap although that can be seen. */
+ * docs/internals/testing.md lists the cases in which commands on different keys overlap although that can be seen. */
 #ifndef GRAMME_FRONT_ORDERING_ORDERING_H
 #define GRAMME_FRONT_ORDERING_ORDERING_H
 

@@ -2,8 +2,8 @@
 #include "front/table_parts.h"
 
 #define NEEDS_ALL                                                                                                      \
-    "[Some changes](../limitations.md#some-changes-need-every-member) need every member. A "                           \
-    "[switch](../guide/linearizable.md#switch-a-keyspace) can end in `-INDOUBT`."
+    "[Some changes](../guarantees.md#some-changes-need-every-member) need every member. A "                            \
+    "[switch](../guide/transactions.md#switch-a-keyspace) can end in `-INDOUBT`."
 #define FOR_CLI     "Used by `gramme cluster`, which you should run instead."
 #define FOR_JOINING "Used by nodes that are joining the cluster and by Gramme's own tools."
 

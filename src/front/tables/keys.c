@@ -26,7 +26,7 @@
     "No node sees all reads of a key. To remove unused keys, renew a TTL with `GETEX`, or use an [eviction "           \
     "policy](../guide/cache.md)."
 #define FLUSHES                                                                                                        \
-    "Needs [all members but one](../limitations.md#some-changes-need-every-member), and otherwise fails without "      \
+    "Needs [all members but one](../guarantees.md#some-changes-need-every-member), and otherwise fails without "       \
     "deleting anything. `ASYNC` and `SYNC` make no difference."
 
 static const struct command object_table[] = {

@@ -203,7 +203,7 @@ static const struct command inspection_rows[] = {
      "Never waits for more replicas in its own region. "
      "It returns W - 1, because every acknowledged write is already on W nodes. W is "
      "the smallest write quorum of any keyspace, or a smaller one that this connection has asked for. To make a write "
-     "reach more replicas, use `GRAMME.PUT` with `W`. With several [regions](../guide/regions.md), a client that "
+     "reach more replicas, use `GRAMME.PUT` with `W`. With several [regions](../operations/regions.md), a client that "
      "asks for more than W - 1 waits for copies in other regions, which are added to the reply.",
      LEAF},
     {"waitaof", run_waitaof, 4, COMMAND_NOSCRIPT | COMMAND_ACL_CONNECTION, GROUP_GENERIC, NO_KEYS,

@@ -119,7 +119,7 @@ static const struct description consistency[] = {
     {"maxmemory-policy", .text = "Which keys a node evicts at `maxmemory`. The `volatile` policies evict only keys "
                                  "that have a TTL. If there is no key to evict, writes fail with `-BUSY`."},
     {"write-scope", .text = "With `all-regions`, a write is acknowledged only when W replicas in every region have "
-                            "stored it. See [Regions](../guide/regions.md)."},
+                            "stored it. See [Regions](../operations/regions.md)."},
     {"home-region", .text = "The region that coordinates all commands on the keys, so that locks and queues are "
                             "exclusive across regions. Clients in other regions wait for the round trip."},
     {"home-unreachable",
@@ -157,7 +157,7 @@ static const struct description storage[] = {
     {"scrub-period-s",
      .text = "The node rereads all its records and files once in this period, to find damage on disk."},
     {"backup-max-age",
-     .text = "The cluster reports [`backup-overdue`](../operations/archives.md#notice-when-backups-stop) if its last "
+     .text = "The cluster reports [`backup-overdue`](../operations/backup.md#notice-when-backups-stop) if its last "
              "complete backup is older than this time, such as `3h`, or if it has none. A plain number means seconds, "
              "and 0 turns the check off. With `auto`, the cluster reports it when regular backups have stopped. Give "
              "all nodes the same value. `CONFIG SET` changes it for the whole cluster, and from then on overrides the "
@@ -207,7 +207,7 @@ static const struct description network[] = {
          "request count, and the stored ones must fit into memory. Use the same value on all nodes."},
     {"dynamodb-enforce-limits",
      .text = "With `yes`, requests beyond the provisioned or maximum on-demand throughput of a table or index are "
-             "[throttled](../operations/rate-limits.md#limit-a-table). Give all nodes the same value. `CONFIG SET` "
+             "[throttled](../operations/monitoring.md#limit-a-table). Give all nodes the same value. `CONFIG SET` "
              "changes it for the whole cluster, and from then on overrides the files."},
     {"dynamodb-secret",
      .text = "Derives the secrets of DynamoDB access keys. Use the same value on all nodes. If you change it, every "
@@ -234,10 +234,11 @@ static const struct description network[] = {
              "region. With `single`, all cluster commands fail too, and `cluster_enabled` is 0. "
              "Use the same value on all nodes. A cluster that 0.6.0 or an earlier release created keeps the default "
              "`cluster`. See "
-             "[Compatibility](../guide/compatibility.md#the-reported-mode)."},
+             "[The reported mode](../guide/connect.md#the-reported-mode)."},
     {"sentinel-names", .syntax = "sentinel-names NAME[,NAME...]", .default_text = "`mymaster`",
      .text = "The master names that `SENTINEL MASTERS` lists and that `+switch-master` always announces. Add the names "
-             "that your [Sentinel clients](../guide/sentinel.md) use, on all nodes. With this setting, `ROLE` is "
+             "that your [Sentinel clients](../guide/connect.md#sentinel-clients) use, on all nodes. With this setting, "
+             "`ROLE` is "
              "`slave` for all clients, except on the entry node."},
     {"ordering",
      .text =
@@ -246,7 +247,8 @@ static const struct description network[] = {
          "With `per-key`, only commands on the same key keep their order, and reads never "
          "wait for a commit. Give all nodes the same value."},
     {"notify-keyspace-events",
-     .text = "Which [keyspace notifications](../guide/notifications.md) are published. Give all nodes the same value. "
+     .text = "Which [keyspace notifications](../guide/cache.md#keyspace-notifications) are published. Give all nodes "
+             "the same value. "
              "`CONFIG SET` changes it for the whole cluster, and from then on overrides the files."},
     {0},
 };

@@ -79,7 +79,7 @@ class Drill:
     """Runs the commands of the manual's section. `repository` replaces its local archive."""
 
     def __init__(self, folder, repository=None):
-        section = Path(ROOT, "docs/operations/archives.md").read_text("utf-8").partition("## Practise a restore")[2]
+        section = Path(ROOT, "docs/operations/backup.md").read_text("utf-8").partition("## Practise a restore")[2]
         section = section.replace("/srv/drill/archive", repository or "/srv/drill/archive")
         self.create, self.back_up, self.restore = re.findall(r"(?s)```sh\n(.*?)```", section)
         self.folder = folder

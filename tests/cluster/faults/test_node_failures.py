@@ -54,7 +54,7 @@ class Workload(threading.Thread):
 
 
 class SloppyWorkload(Workload):
-    """Allows the stale reads of docs/limitations.md#reads-can-be-stale, which need a fallback node in a quorum. One
+    """Allows the stale reads of docs/guarantees.md, which need a fallback node in a quorum. One
     failed node is not enough for that. A second replica must be silent or late, as can happen on a busy machine."""
 
     HALF_DEADLINE_S = 0.5

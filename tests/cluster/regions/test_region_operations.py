@@ -24,7 +24,7 @@ SMALL = "partitions 16\nshards 1\ndeadline-ms 10000\n"
 
 def commands_of(heading):
     section = MANUAL.split(f"\n## {heading}\n")[1].split("\n## ")[0]
-    return re.findall(r"(?m)^ *gramme (.*)$", section)
+    return re.findall(r"(?m)^ *(?:\$ )?gramme (.*)$", section)
 
 
 class Operator(Cluster):
@@ -273,7 +273,7 @@ def running(operator, command):
 
 
 def test_a_separation_shows_everywhere():
-    start, separate, heal = commands_of("Try it on one machine")
+    start, separate, heal, _ = commands_of("Try it on one machine")
     with Operator() as operator:
         east, west = operator.nodes[:2]
         operator.refusal(separate)

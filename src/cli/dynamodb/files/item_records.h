@@ -1,5 +1,5 @@
-/* Says what each piece of a file of items (json_stream.h) asks an import to do. docs/operations/tables.md lists the
- * forms. This module does no I/O. */
+/* Says what each piece of a file of items (json_stream.h) asks an import to do. docs/guide/moving-from-dynamodb.md
+ * lists the forms. This module does no I/O. */
 #ifndef GRAMME_CLI_DYNAMODB_FILES_ITEM_RECORDS_H
 #define GRAMME_CLI_DYNAMODB_FILES_ITEM_RECORDS_H
 
