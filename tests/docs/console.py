@@ -4,11 +4,12 @@
   here-document; such lines may start with `> `.
 - The lines up to the next command are its output on a terminal. `...` matches any text, including line breaks. The
   amount of white space within a line does not matter, and two spaces followed by `# ` start a comment.
-- A command that shows no output must exit with status 0.
+- A command that shows no output, or only `...`, must exit with status 0.
 - The output of a command that ends in `&` belongs under the next `wait`. A `gramme server` that is started this way is
   the exception: its log is not compared, and the next command runs once the node is ready.
 - The cluster keeps its data in ./data and listens on free ports. Ports 7001 to 7003, and the HTTP, DynamoDB,
   cluster-client and peer ports that go with them, are translated in both commands and output.
+- A page that shows `gramme dev --regions 2` gets that cluster instead, with ports 7001 to 7006.
 - `kill` takes the id of one process of the session. `pkill` and `killall` are refused (session.sh).
 """
 
@@ -33,6 +34,8 @@ sys.path.insert(0, os.path.join(HERE, "..", "cluster"))
 from harness import BINARY, DETECTING, PORT_OFFSETS, ROOT, ReplyError, Resp, eventually, free_ports  # noqa: E402
 
 NODES = 3
+START_CLUSTER = f"gramme dev --nodes {NODES} --data data"
+START_REGIONS = "gramme dev --regions 2"
 DOCUMENTED_PORT = 7001
 TIMEOUT_SECONDS = 60
 # Nothing shows that a background command has reached its node, so it gets the time that a person would need to type.
@@ -139,10 +142,11 @@ class Terminal:
 class Session:
     """A bash process in a temporary folder that looks like a built checkout, with a cluster running."""
 
-    def __init__(self):
-        self.base_port = free_ports(NODES + 1)
+    def __init__(self, has_regions):
+        self.start_command, self.nodes = (START_REGIONS, 2 * NODES) if has_regions else (START_CLUSTER, NODES)
+        self.base_port = free_ports(self.nodes + 1)
         self.real_ports = {str(DOCUMENTED_PORT + node + offset): str(self.base_port + node + offset)
-                           for node in range(NODES) for offset in PORT_OFFSETS}
+                           for node in range(self.nodes) for offset in PORT_OFFSETS}
         self.documented_ports = {real: documented for documented, real in self.real_ports.items()}
         self.folder = tempfile.mkdtemp(prefix="gramme-docs-")
         programs = self.write_wrappers()
@@ -161,7 +165,7 @@ class Session:
         os.makedirs(programs)
         wrappers = {"gramme": GRAMME_WRAPPER.format(binary=shlex.quote(os.path.abspath(BINARY)), port=self.base_port),
                     "redis-cli": REDIS_CLI_WRAPPER.format(binary=shlex.quote(shutil.which("redis-cli")),
-                                                          unused_port=self.base_port + NODES)}
+                                                          unused_port=self.base_port + self.nodes)}
         for name, text in wrappers.items():
             with open(os.path.join(programs, name), "w", encoding="utf-8") as file:
                 file.write(text)
@@ -189,7 +193,7 @@ class Session:
 
     def start_cluster(self):
         self.execute(f"source {shlex.quote(os.path.join(HERE, 'session.sh'))}")
-        self.start_daemon(f"gramme dev --nodes {NODES} --data data --base-port {self.base_port} &",
+        self.start_daemon(f"{self.start_command} --base-port {self.base_port} &",
                           lambda: "\nready\n" in self.read_file("daemon.log"))
 
     def is_ready(self, node):
@@ -233,7 +237,7 @@ def check_example(session, example):
     if not matches(translate(expected, session.real_ports), output):
         raise AssertionError(f"the page shows:\n{expected or '(no output)'}\nbut the command printed:\n"
                              f"{translate(output, session.documented_ports).rstrip() or '(no output)'}")
-    assert status == 0 or expected.strip(), f"the command failed with exit status {status}"
+    assert status == 0 or expected.strip() not in ("", "..."), f"the command failed with exit status {status}"
 
 
 def check_page(name, text):
@@ -243,7 +247,7 @@ def check_page(name, text):
     except AssertionError as error:
         return [f"{name}: {error}"]
     problems = []
-    with contextlib.closing(Session()) as session:
+    with contextlib.closing(Session(START_REGIONS in text)) as session:
         session.start_cluster()
         for example in examples:
             try:

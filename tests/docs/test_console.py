@@ -56,6 +56,8 @@ $ kill -9 BYSTANDER
 $ redis-cli ping
 PONG
 $ pkill -0 -f data/node3
+$ gramme cluster no-such-action
+...
 ```
 """
 
@@ -70,7 +72,8 @@ def test_false_examples_are_reported_by_line_and_kill_no_other_process():
         problems = check_page("page", FALSE_PAGE.replace("BYSTANDER", str(bystander.pid)))
         bystander.communicate(b"\n")
     assert bystander.returncode == 0
-    assert [problem.split(": ")[0] for problem in problems] == [f"page:{line}" for line in (4, 6, 7, 8, 10)], problems
+    lines = (4, 6, 7, 8, 10, 11)
+    assert [problem.split(": ")[0] for problem in problems] == [f"page:{line}" for line in lines], problems
     assert '"goodbye"' in problems[0] and '"hello"' in problems[0]
 
 

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Runs the console examples of the manual against real clusters. console.py describes how to write an example.
 
-Usage: test_examples.py [PAGE...]   (default: the README, getting started, the concepts and the guides)
+Usage: test_examples.py [PAGE...]   (default: the README and the manual)
 """
 
 import glob
@@ -10,7 +10,7 @@ import sys
 
 from console import ROOT, check_page
 
-PAGES = ["README.md", "docs/getting-started.md", "docs/concepts.md", "docs/guide/*.md"]
+PAGES = ["README.md", "docs/*.md", "docs/guide/*.md", "docs/operations/*.md"]
 
 
 def main():
