@@ -61,6 +61,7 @@ void exchange_met(struct shard *shard, struct partition partition, struct member
 static void found_equal(struct shard *shard, struct partition partition, struct member_index peer,
                         struct horizon_report horizons) {
     missed_writes_synced(shard, partition, peer, shard_now(shard));
+    majority_watch_note_supplied(shard, partition, peer);
     exchange_met(shard, partition, peer, horizons);
 }
 

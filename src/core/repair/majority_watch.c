@@ -1,6 +1,7 @@
 #include "repair/majority_watch.h"
 
 #include "consensus/leader.h"
+#include "core/api.h"
 #include "links/lane.h"
 #include "members/gossip/data_loss.h"
 #include "members/gossip/majorities.h"
@@ -35,6 +36,8 @@ void majority_watch_init(struct shard *shard) {
     const uint32_t count = ring_partition_count(shard->ring);
     watch_of(shard)->of = ARENA_ARRAY(&shard->permanent, struct watched_replica, count);
     memset(watch_of(shard)->of, 0, count * sizeof(struct watched_replica));
+    watch_of(shard)->returns_older_data =
+        shard->options.is_refilling && shard->options.refill_cause == REFILL_OLDER_DATA;
 }
 
 /* A region that is dead or removed has no replica left that could report the loss of its regional keys. */
@@ -55,7 +58,7 @@ static void report_regions_gone(struct shard *shard, struct ring *before) {
 void majority_watch_adopt(struct shard *shard, struct ring *before, bool has_missed_move) {
     struct majority_watch *watch = watch_of(shard);
     for (uint32_t i = 0; i < ring_partition_count(shard->ring); i++) {
-        watch->of[i].lost_peers = 0;
+        watch->of[i].lost_peers = watch->of[i].supplied_peers = 0;
         watch->of[i].has_lost_majority = watch->of[i].has_lost_majority && !has_missed_move;
     }
     if (has_missed_move) {
@@ -164,6 +167,35 @@ static void report_region_loss(struct shard *shard) {
     }
 }
 
+void majority_watch_note_supplied(struct shard *shard, struct partition partition, struct member_index peer) {
+    watch_of(shard)->of[partition.value].supplied_peers |= ring_replica_bit(shard->ring, partition, peer);
+}
+
+static bool has_supplied_all(const struct shard *shard) {
+    for (uint32_t i = 0; i < ring_partition_count(shard->ring); i++) {
+        const struct partition partition = {(uint16_t)i};
+        const struct member_index *replicas = ring_preference(shard->ring, partition);
+        for (uint32_t place = 0; recovery_is_owned(shard, partition) && place < ring_replica_count(shard->ring);
+             place++) {
+            if ((watch_of(shard)->of[i].supplied_peers >> place & 1) == 0 &&
+                !member_index_equal(replicas[place], shard->self) && ring_is_awaited(shard->ring, replicas[place])) {
+                return false;
+            }
+        }
+    }
+    return true;
+}
+
+/* Without an earlier loss, the other replicas have had every write that the older data can bring back. */
+static void note_return_of_older_data(struct shard *shard) {
+    struct majority_watch *watch = watch_of(shard);
+    watch->returns_older_data = false;
+    if (core_majority_lost_ms(shard) != 0) {
+        watch->has_unreported_region_loss = true;
+        (void)table_losses_add_everywhere(&watch->unreported, LOSS_UNSTAMPED);
+    }
+}
+
 void majority_watch_review(struct shard *shard) {
     struct majority_watch *watch = watch_of(shard);
     bool is_catching_up = false;
@@ -172,6 +204,9 @@ void majority_watch_review(struct shard *shard) {
     }
     watch->is_idle = !is_catching_up;
     data_loss_set_catching_up(shard, is_catching_up);
+    if (watch->returns_older_data && !is_catching_up && has_supplied_all(shard)) {
+        note_return_of_older_data(shard);
+    }
     if (table_losses_latest(&watch->unreported) != 0) {
         report_loss(shard);
     }

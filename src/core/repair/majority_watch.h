@@ -8,6 +8,9 @@
  * Another region may have writes that the survivors of a dead majority lack. It returns them, which changes keys behind
  * their leaders' backs, so it reports the loss once more when it is done.
  *
+ * A node that comes back with older data after a loss can do the same, so it too reports the loss again, once the
+ * other replicas have all its data. Tables then rebuild their indexes with the items that have returned.
+ *
  * Every region watches its own replicas, because it is the home of its regional keys.
  *
  * Invariant: of two replicas that are refilling at the same time, the first to meet the other knows that both are,
@@ -24,6 +27,7 @@ struct watched_replica {
     bool is_refilling;
     bool has_lost_majority; /* as of the last review, so that one loss is reported once */
     uint8_t lost_peers;     /* a bit for each replica that lacked its data when this one needed it */
+    uint8_t supplied_peers; /* a bit for each replica that has had all of this one's data since the start */
 };
 
 struct majority_watch {
@@ -31,6 +35,7 @@ struct majority_watch {
     bool is_idle;                    /* all replicas are in sync, and the ring has not changed since the last review */
     struct table_losses unreported;  /* a node with a new disk must first learn the ring and the keyspaces */
     bool has_unreported_region_loss; /* the same for the regional keys, which needs only the ring */
+    bool returns_older_data;         /* it has started with older data, which some replica may still lack */
     struct instant returns_since;    /* 0: it is not returning writes to a home */
     enum loss_extent returned;       /* what those writes can change */
 };
@@ -45,5 +50,7 @@ void majority_watch_review(struct shard *shard);
 void majority_watch_lost(struct shard *shard, struct partition partition);
 /* Call it before a comparison with the peer counts. */
 void majority_watch_note_peer(struct shard *shard, struct partition partition, struct member_index peer);
+/* The peer has all that this replica had when a comparison began. */
+void majority_watch_note_supplied(struct shard *shard, struct partition partition, struct member_index peer);
 
 #endif

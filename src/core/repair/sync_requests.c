@@ -304,6 +304,9 @@ static void send_end(struct shard *shard, const struct sync_order *order, enum s
 
 static void on_sync_ended(struct shard *shard, const struct sync_order *order, enum sync_outcome outcome) {
     send_end(shard, order, outcome);
+    if (outcome >= SYNC_FOUND_EQUAL) {
+        majority_watch_note_supplied(shard, order->partition, order->target);
+    }
     if (order->is_mutual && outcome != SYNC_FOUND_EQUAL && outcome != SYNC_NEEDS_BOOTSTRAP &&
         !MUTANT(EXCHANGE_ONE_WAY)) {
         sync_requests_add(shard, order->partition, order->target, 0);
