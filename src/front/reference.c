@@ -9,9 +9,8 @@ enum { SECTION_COMMANDS_MAX = 128 };
 static const char *const introduction[] = {
     "This page lists every command that Gramme supports, what it costs, and how it differs from Redis 7.4. "
     "`gramme commands` prints it from the tables in `src/front`, and `make docs` saves it.",
-    "Any node accepts any command. A read waits for R replicas of the key and a write waits for W, as set by the key's "
-    "keyspace; see [Concepts](../concepts.md). A command that reads a key before it writes runs at the key's "
-    "coordinator, which orders such commands. Apart from that, a command without a note "
+    "Any node accepts any command. The key's leader puts its commands in one order, and without a majority they use a "
+    "sloppy quorum; see [How it works](../concepts.md). A command without a note "
     "behaves as in Redis. See also [Compatibility](../guide/compatibility.md), [Errors](../guide/errors.md) and "
     "[Guarantees and limits](../guarantees.md).",
     "**The notes on quorums, siblings, concurrent writes and network partitions describe eventually consistent keys,** "

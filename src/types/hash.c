@@ -276,7 +276,7 @@ static const struct type_command rows[] = {
            NULL, "2.0.0", "Removes fields and returns how many existed", COST_PER_ELEMENT, NOTE_REMOVES_SEEN),
     ON_KEY("hsetnx", type_hsetnx, TYPE_WRITES, 4, ADD_FLAGS, GROUP_HASH, ONE_KEY(KEY_RW | KEY_INSERT), NULL, "2.0.0",
            "Sets a field only if it does not exist", COST_LOOKUP,
-           "During a failure or a network partition, two clients can both succeed. Reads then return the later value."),
+           "In two regions, or with a quorum of 1, two clients can both succeed. Reads then return the later value."),
     ON_KEY("hexists", type_hexists, TYPE_READS, 3, READ_FLAGS, GROUP_HASH, ONE_KEY(KEY_RO), NULL, "2.0.0",
            "Checks whether a field exists", COST_LOOKUP, NOTE_NONE),
     ON_KEY("hlen", type_hlen, TYPE_READS, 2, READ_FLAGS, GROUP_HASH, ONE_KEY(KEY_RO), NULL, "2.0.0",

@@ -213,7 +213,7 @@ static const struct type_command rows[] = {
            NULL, "8.0.0", "Returns the values of fields and can change their TTLs", COST_PER_ELEMENT, NOTE_TTLS),
     ON_KEY("hsetex", type_hsetex, TYPE_WRITES, -6, ADD_FLAGS, GROUP_HASH, ONE_KEY(KEY_RW | KEY_UPDATE), NULL, "8.0.0",
            "Sets fields together with their TTL", COST_PER_ELEMENT,
-           "Needs a read quorum, like `HSETNX`. During a failure or a network partition, two clients can both succeed "
+           "In two regions, or with a quorum of 1, two clients can both succeed "
            "with `FNX`. Reads then return the later value, with its TTL."),
     ON_KEY("hgetdel", type_hgetdel, TYPE_WRITES, -5, CHANGE_FLAGS, GROUP_HASH,
            ONE_KEY(KEY_RW | KEY_ACCESS | KEY_DELETE), NULL, "8.0.0", "Removes fields and returns their values",

@@ -21,10 +21,7 @@
     "Removes only what the coordinator has read. An element that is written concurrently elsewhere survives."
 #define NOTE_SCAN "As in Redis, `COUNT` is ignored if `OBJECT ENCODING` reports a listpack or an intset."
 #define NOTE_POPS                                                                                                      \
-    "Each element goes to one client while all nodes agree on the key's coordinator. During a failure or a network "   \
-    "partition, two clients can receive the same element. If the reply is lost or is `-INDOUBT`, the element can be "  \
-    "lost too."
-#define NOTE_MOVES                                                                                                     \
-    "The element is added to the destination before it is removed from the source. After a failure it can be in both."
+    "Each element goes to one client, and is lost if the reply is lost or is `-INDOUBT`. In two regions, or with a "   \
+    "quorum of 1, two clients can receive the same element."
 
 #endif

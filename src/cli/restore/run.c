@@ -105,9 +105,10 @@ static void print_json(struct restore_run *run, bool is_complete, double seconds
 static void print_keys(struct restore_run *run, double seconds) {
     const struct backup_reading read = backup_reader_figures(run->reader);
     job_print(&run->job,
-              "%" PRIu64 " records read, %" PRIu64 " damaged; %" PRIu64 " keys found: %" PRIu64
-              " restored with %" PRIu64 " values, %" PRIu64 " skipped as deleted or expired",
-              read.records, read.damaged, run->keys, run->restored, run->values, run->left_out);
+              "%" PRIu64 " record%s read, %" PRIu64 " damaged; %" PRIu64 " key%s found: %" PRIu64
+              " restored with %" PRIu64 " value%s, %" PRIu64 " skipped as deleted or expired",
+              read.records, plural(read.records), read.damaged, run->keys, plural(run->keys), run->restored,
+              run->values, plural(run->values), run->left_out);
     if (run->kept > 0) {
         printf("%" PRIu64 " already existed in the cluster and stayed unchanged; --replace overwrites such keys\n",
                run->kept);

@@ -6,8 +6,8 @@
 #define SUBSCRIBES                                                                                                     \
     "Receives messages published on any node. Inside `MULTI`, it receives those since the start of `EXEC`."
 #define PUBLISHES                                                                                                      \
-    "Delivery is at most once: the message goes to subscribers on the nodes that are reachable now, and is not "       \
-    "stored. The reply counts the subscribers in this region."
+    "The message is not stored. A subscriber that has missed one is [disconnected](../guide/cache.md#pubsub). The "    \
+    "reply counts the subscribers in this region."
 #define INSPECTS_CHANNELS                                                                                              \
     "Covers all reachable nodes with `answers-for cluster`. Covers only this node with `answers-for node`, and on "    \
     "the port for Redis Cluster clients."

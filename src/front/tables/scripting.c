@@ -5,8 +5,8 @@
 #define COST_SCRIPT "The script's work, plus reading its keys"
 
 #define RUNS_SCRIPT                                                                                                    \
-    "Locks each key at its coordinator, so the script is isolated from other scripts, transactions and commands that " \
-    "read before they write. During a network partition, scripts on both sides can run on the same key."
+    "Locks each key at its coordinator, so the script is isolated from all other commands. In two regions, or with a " \
+    "quorum of 1, two scripts can run on one key at once."
 #define EVAL_FLAGS (COMMAND_NOSCRIPT | COMMAND_STALE | COMMAND_MOVABLE_KEYS)
 
 static const struct command script_call_rows[] = {

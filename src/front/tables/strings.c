@@ -7,12 +7,12 @@
 #define COUNTED_PAIRS(flags) {2, 0, 2, (flags), 1}
 
 #define CONDITIONAL                                                                                                    \
-    "Reads the key and then writes it at the key's coordinator. During a failure or a network partition, two clients " \
-    "can both act on the same old value, so `SETNX` is a safe lock only on a linearizable key."
+    "Reads the key and then writes it at the key's coordinator. In two regions, or with a quorum of 1, two clients "   \
+    "can act on the same old value. A lock that must never be granted twice needs a linearizable key."
 #define COUNTS                                                                                                         \
     "The key becomes a replicated counter (a CRDT). Each increment counts once, including those made on both sides "   \
-    "of a network partition. The reply reflects only what the coordinator has read, so two clients can receive the "   \
-    "same number: unique IDs need a linearizable key. `SET` and `DEL` replace only the increments that they have "     \
+    "of a network partition. In two regions, or with a quorum of 1, two clients can receive the same number, unless "  \
+    "the key is linearizable. `SET` and `DEL` replace only the increments that they have "                             \
     "seen. If concurrent increments together overflow 64 bits, the sum wraps around."
 #define EDITS                                                                                                          \
     "Reads the value and writes the result at the key's coordinator. If two nodes do this at once, as during a "       \
@@ -26,13 +26,13 @@
 static const struct command string_rows[] = {
     {"get", run_get, 2, READ_FLAGS, GROUP_STRING, ONE_KEY(KEY_RO | KEY_ACCESS), NULL, "1.0.0",
      "Returns a key's value, or the newest of its siblings", COST_CONSTANT,
-     "Merges the copies of R replicas and repairs any that are stale (read repair). If the key has siblings, use "
+     "If the key has siblings, use "
      "`GRAMME.GET` to see all of them.",
      LEAF},
     {"set", run_set, -3, COMMAND_WRITE | COMMAND_DENYOOM, GROUP_STRING,
      ONE_KEY(KEY_RW | KEY_ACCESS | KEY_UPDATE | KEY_VARIABLE), NULL, "1.0.0", "Sets a key's value", COST_CONSTANT,
-     "Replaces every version that the replicas it consults have. A version that they lack, such as one written on the "
-     "other side of a network partition, remains as a sibling. With `NX`, `XX`, `GET`, `KEEPTTL`, `IFEQ`, `IFNE`, "
+     "A value that is written concurrently, as on the other side of a network partition, remains as a sibling. With "
+     "`NX`, `XX`, `GET`, `KEEPTTL`, `IFEQ`, `IFNE`, "
      "`IFDEQ` or `IFDNE` it reads the key first, as `SETNX` does.",
      LEAF},
     {"setnx", run_setnx, 3, COMMAND_WRITE | COMMAND_DENYOOM | COMMAND_FAST, GROUP_STRING, ONE_KEY(KEY_OW | KEY_INSERT),

@@ -7,7 +7,8 @@ static const struct command transaction_rows[] = {
     {"exec", run_exec, 1, SETUP_FLAGS | COMMAND_SKIP_SLOWLOG | COMMAND_AT_ONCE, GROUP_TRANSACTIONS, NO_KEYS, NULL,
      "1.2.0", "Runs the queued commands", "The sum of the queued commands",
      "Runs the commands on keys as one transaction, even if the keys are on different nodes. A command on the whole "
-     "database, such as `KEYS` or `FLUSHDB`, splits it in two.",
+     "database, such as `KEYS` or `FLUSHDB`, must come [before or after "
+     "them](../guide/transactions.md#pipelines-in-multi).",
      LEAF},
     {"discard", run_discard, 1, SETUP_FLAGS | COMMAND_FAST | COMMAND_ALLOW_BUSY | COMMAND_AT_ONCE, GROUP_TRANSACTIONS,
      NO_KEYS, NULL, "2.0.0", "Discards the queued commands", COST_CONSTANT, NOTE_NONE, LEAF},
