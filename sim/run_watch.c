@@ -14,6 +14,7 @@
 #include "version/counter.h"
 #include "version/freed.h"
 #include "version/object_codec.h"
+#include "wire/operation.h"
 
 #include <stdarg.h>
 #include <stdio.h>

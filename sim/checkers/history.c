@@ -1,6 +1,7 @@
 #include "sim/checkers/history.h"
 
 #include "base/ensure.h"
+#include "wire/operation.h"
 
 #include <stdlib.h>
 

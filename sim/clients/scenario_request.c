@@ -1,6 +1,7 @@
 #include "sim/clients/scenario_request.h"
 
 #include "sim/clients/client_parts.h"
+#include "wire/operation.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -5,6 +5,7 @@
 #include "sim/clients/client_parts.h"
 #include "sim/regions/region_state.h"
 #include "wire/message.h"
+#include "wire/operations/operation_message.h"
 
 enum { RECOVERY_MS = 3000, REMOTE_LOCK_MS = 1000 };
 

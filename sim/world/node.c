@@ -16,6 +16,7 @@
 #include "sim/world/speed_meter.h"
 #include "sim/checkers/summary_check.h"
 #include "sim/faults/machine_faults.h"
+#include "wire/operation.h"
 
 /* A read or a batch of a leaf under way. */
 struct disk_operation {

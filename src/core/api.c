@@ -19,6 +19,7 @@
 #include "shared/shard_state.h"
 #include "tracking/transport.h"
 #include "repair/filling.h"
+#include "wire/operation.h"
 
 /* ---- the shard ---- */
 

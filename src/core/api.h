@@ -21,7 +21,7 @@
 #include "ring/regions.h"
 #include "ring/ring.h"
 #include "wire/events/event_message.h"
-#include "wire/operation.h"
+#include "wire/result.h"
 #include "wire/events/publish_message.h"
 #include "wire/transactions/script_message.h"
 #include "wire/members/table_id.h"

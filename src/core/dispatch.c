@@ -17,6 +17,7 @@
 #include "transactions/commit/redo.h"
 #include "transactions/transaction_queue.h"
 #include "transactions/transactions.h"
+#include "wire/operation.h"
 
 /* The answer has a buffer of its own, because a front end may submit an operation that uses the shard's. */
 static void ask_listeners(struct shard *shard, const struct operation *operation, const struct origin *origin) {

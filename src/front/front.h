@@ -17,7 +17,7 @@
 #include "front/explained.h"
 #include "version/token.h"
 #include "wire/health/audit_record.h"
-#include "wire/operation.h"
+#include "wire/result.h"
 #include "wire/resp/ordering.h"
 #include "wire/resp/redis_mode.h"
 #include "wire/transactions/script_message.h"

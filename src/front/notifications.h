@@ -4,7 +4,7 @@
 #define GRAMME_FRONT_NOTIFICATIONS_H
 
 #include "wire/events/event_message.h"
-#include "wire/operation.h"
+#include "wire/result.h"
 
 struct arena;
 struct call;

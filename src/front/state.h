@@ -76,9 +76,7 @@ struct busy_keys {
 };
 
 /* What such an operation takes. */
-static inline size_t key_waiter_bytes(const struct operation *operation) {
-    return sizeof(struct key_waiter) + operation->key.size + operation->value.size + operation->context.size;
-}
+size_t key_waiter_bytes(const struct operation *operation);
 
 enum key_turn {
     KEY_TURN_NOW,

@@ -11,6 +11,7 @@
 
 #include "global/exchange.h"
 #include "tables/tables.h"
+#include "wire/operation.h"
 
 enum { BARRIER_PATIENCE_MS = 10 * 1000 };
 

@@ -9,6 +9,7 @@
 #include "global/cursor.h"
 #include "global/versions.h"
 #include "tables/programs.h"
+#include "wire/operation.h"
 
 /* The values are sent. */
 enum exchange_command {

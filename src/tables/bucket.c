@@ -7,6 +7,7 @@
 #include "tables/streams/records.h"
 #include "tables/streams/shards.h"
 #include "tables/stamps.h"
+#include "wire/operation.h"
 
 enum { OUTBOX_BYTES_MAX = 64 * 1024 * 1024, WRITE_UNIT_BYTES = 1024 };
 enum { FLAG_BACKUP = 1, FLAG_EMPTIED = 2 };

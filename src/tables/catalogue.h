@@ -11,6 +11,7 @@
 #include "base/map.h"
 #include "tables/programs.h"
 #include "tables/task.h"
+#include "wire/operation.h"
 
 struct catalogue {
     struct map cached; /* by name */

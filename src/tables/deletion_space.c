@@ -1,5 +1,7 @@
 #include "tables/deletion_space.h"
 
+#include "wire/operation.h"
+
 /* About what removing one row writes: its leaf and the nodes above, in the WAL and again in a table. */
 enum { REWRITTEN_BYTES = 8 * 1024 };
 

@@ -7,6 +7,7 @@
 #include "base/load/copy_space.h"
 #include "items/expression.h"
 #include "tables/indexes/outbox.h"
+#include "wire/operation.h"
 
 enum table_program {
     PROGRAM_ACTIONS = 8,

@@ -19,6 +19,7 @@
 #include "base/load/memory_budget.h"
 #include "base/load/run_queue.h"
 #include "core/api.h"
+#include "wire/operation.h"
 
 struct task;
 

@@ -5,6 +5,7 @@
 #include "tables/stamps.h"
 #include "version/object_codec.h"
 #include "version/shown.h"
+#include "wire/operation.h"
 
 enum { TOKEN_LIFE_MS = 10 * 60 * 1000, CLOCK_SKEW_MS = 60 * 1000 };
 enum { MARK_OFFSET = 1 + sizeof(uint32_t), NAME_BYTES = MARK_OFFSET + 2 + 2 * sizeof(uint64_t) };

@@ -2,6 +2,7 @@
 
 #include "base/limits.h"
 #include "wire/members/consensus_message.h"
+#include "wire/operations/operation_message.h"
 
 /* Clocks of peers are taken from and added to ours: none that could overflow is let in. */
 static bool time_is_sane(uint64_t time) {

@@ -10,7 +10,7 @@
 #include "version/lineage.h"
 #include "version/proof.h"
 #include "wire/frame.h"
-#include "wire/operation.h"
+#include "wire/result.h"
 #include "wire/links/release.h"
 #include "wire/members/table_id.h"
 #include "wire/tagged.h"
@@ -168,15 +168,6 @@ struct message_read_answer {
     struct view object;
 };
 
-struct message_operation {
-    uint64_t request;
-    bool hopped; /* came over a link already: coordinate it or refuse it, do not forward it */
-    uint64_t placement_mark;
-    struct instant sent; /* the sender's monotonic time: an operation older than its deadline is not begun */
-    struct operation operation;
-    bool sender_confirms; /* routing/confirming.h */
-};
-
 struct message_progress {
     uint64_t request;
     uint32_t extra_ms; /* beyond one deadline */
@@ -201,7 +192,6 @@ void message_encode_put(struct buffer *buffer, const struct message_put *message
 void message_encode_put_answer(struct buffer *buffer, const struct message_put_answer *message);
 void message_encode_read(struct buffer *buffer, const struct message_read *message);
 void message_encode_read_answer(struct buffer *buffer, const struct message_read_answer *message);
-void message_encode_operation(struct buffer *buffer, const struct message_operation *message);
 void message_encode_result(struct buffer *buffer, const struct message_result *message);
 void message_encode_progress(struct buffer *buffer, const struct message_progress *message);
 
@@ -218,9 +208,6 @@ bool message_decode_put(struct view body, struct message_put *ret_message);
 bool message_decode_put_answer(struct view body, struct message_put_answer *ret_message);
 bool message_decode_read(struct view body, struct message_read *ret_message);
 bool message_decode_read_answer(struct view body, struct message_read_answer *ret_message);
-/* Sets `request` even if it fails; to 0 if that is unreadable too. */
-bool message_decode_operation(struct view body, struct message_operation *ret_message);
-void message_decode_operation_fields(struct view tagged, struct message_operation *message);
 bool message_decode_result(struct view body, struct message_result *ret_message);
 /* Returns false if the field is missing or malformed. */
 bool message_decode_result_floors(struct view tagged, struct floors *ret_floors);

@@ -1,5 +1,6 @@
 /* Arbitrary bytes as each of the formats of wire/log/receipt.h. */
 #include "wire/log/receipt.h"
+#include "wire/operations/operation_message.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

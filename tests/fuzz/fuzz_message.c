@@ -6,6 +6,7 @@
 #include "base/load/rate_limiter.h"
 #include "ring/keyspace.h"
 #include "wire/operations/abandoned_message.h"
+#include "wire/operations/operation_message.h"
 #include "wire/transactions/commit_poll.h"
 #include "wire/repair/catch_up_message.h"
 #include "wire/operations/compare_message.h"

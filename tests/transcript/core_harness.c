@@ -13,6 +13,7 @@
 #include "types/collection.h"
 #include "wire/members/entry_message.h"
 #include "wire/members/requests_message.h"
+#include "wire/operations/operation_message.h"
 #include "wire/repair/fence_message.h"
 #include "wire/members/member_record.h"
 #include "wire/members/membership_message.h"

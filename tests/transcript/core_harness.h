@@ -21,6 +21,7 @@
 #include "node/assembly.h"
 #include "repair/purge/fence.h"
 #include "wire/log/append_message.h"
+#include "wire/operation.h"
 #include "wire/repair/exchange_message.h"
 #include "wire/repair/fence_message.h"
 #include "wire/members/member_record.h"

@@ -3,6 +3,7 @@
 
 #include "wire/log/receipt.h"
 #include "wire/members/cluster_version_message.h"
+#include "wire/operations/operation_message.h"
 #include "wire/repair/catch_up_message.h"
 #include "wire/transactions/commit_message.h"
 #include "wire/operations/compare_message.h"

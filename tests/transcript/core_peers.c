@@ -12,6 +12,7 @@
 #include "wire/links/space_message.h"
 #include "wire/members/entry_message.h"
 #include "wire/members/requests_message.h"
+#include "wire/operations/operation_message.h"
 #include "wire/repair/exchange_message.h"
 #include "wire/repair/fence_message.h"
 #include "wire/transactions/group_message.h"

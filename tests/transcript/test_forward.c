@@ -6,6 +6,7 @@
 #include "core_harness.h"
 #include "links/lane.h"
 #include "links/progress.h"
+#include "wire/operations/operation_message.h"
 
 static struct rig *outside(void) {
     struct rig *rig = rig_new((struct rig_options){.members = 4});

@@ -8,6 +8,7 @@
 #include "replica/redo_log.h"
 #include "shared/shard_state.h"
 #include "transactions/commit/redo.h"
+#include "wire/operations/operation_message.h"
 #include "wire/repair/catch_up_message.h"
 #include "wire/transactions/group_message.h"
 

@@ -20,6 +20,7 @@
 #include "members/gossip/troubles.h"
 #include "members/tables/users.h"
 #include "shared/shard_state.h"
+#include "wire/operation.h"
 
 static void add_string(struct json *json, const char *name, const char *value) {
     json_text(json, view_of_string(name), view_of_string(value));

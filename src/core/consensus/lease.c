@@ -4,6 +4,7 @@
 #include "links/lane.h"
 #include "shared/shard_state.h"
 #include "wire/log/lease_message.h"
+#include "wire/operation.h"
 
 /* A lease is short, because a failover waits for it. */
 enum { BOUND_MS = 100, HELD_MS = 90, RENEWAL_MS = 40 };

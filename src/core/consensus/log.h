@@ -14,6 +14,7 @@
 #define GRAMME_CORE_CONSENSUS_LOG_H
 
 #include "consensus/log_receipts.h"
+#include "wire/operations/attempt.h"
 
 /* A log is sent in one message, and stored in one record. */
 enum {

@@ -8,6 +8,7 @@
 #include "members/membership/roster.h"
 #include "replica/replica.h"
 #include "shared/shard_state.h"
+#include "wire/operation.h"
 
 /* SET NX and its like serialise at one place per key: the first owner in reach. Who waits for a push does so there. */
 static bool operation_is_conditional(const struct operation *operation) {

@@ -8,6 +8,7 @@
 #include "orset/header.h"
 #include "shared/shard_state.h"
 #include "version/object_codec.h"
+#include "wire/operation.h"
 
 enum { UNREACHABLE_PER_STEP = 16, REQUESTS_DIVISOR = 4 };
 

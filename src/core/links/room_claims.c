@@ -7,6 +7,7 @@
 #include "shared/member_set.h"
 #include "shared/shard_state.h"
 #include "wire/links/room_message.h"
+#include "wire/operation.h"
 
 enum {
     /* The request, the log entry, two messages to replicas, and the log record in the store, in its batch and in the

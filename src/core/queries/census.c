@@ -4,6 +4,7 @@
 #include "coordinator/regions/region_choice.h"
 #include "queries/barriers.h"
 #include "routing/router.h"
+#include "wire/operation.h"
 #include "wire/operations/thread_question.h"
 #include "links/gateway.h"
 #include "links/impairment.h"

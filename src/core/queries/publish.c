@@ -4,6 +4,7 @@
 #include "links/notifications.h"
 #include "links/progress.h"
 #include "shared/shard_state.h"
+#include "wire/operation.h"
 
 enum publication_state { PUBLICATION_WAITING, PUBLICATION_SEQUENCED, PUBLICATION_DIRECT };
 

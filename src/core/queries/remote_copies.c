@@ -2,6 +2,7 @@
 
 #include "base/mutant.h"
 #include "coordinator/regions/region_choice.h"
+#include "wire/operation.h"
 #include "wire/operations/thread_question.h"
 #include "queries/census.h"
 #include "regions/shipping.h"

@@ -2,6 +2,7 @@
 
 #include "shared/shard_state.h"
 #include "types/type_call.h"
+#include "wire/operation.h"
 
 enum group_state { GROUP_COLLECTING, GROUP_WAITING };
 

@@ -5,6 +5,7 @@
 #include "types/type_call.h"
 #include "shared/shard_state.h"
 #include "wire/frame.h"
+#include "wire/operation.h"
 
 /* XREAD takes nothing away, so one entry serves all its clients, whichever ids they ask for. */
 enum { QUESTION_OF_READERS = 0 };

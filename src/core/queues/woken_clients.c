@@ -4,6 +4,7 @@
 #include "shared/shard_state.h"
 #include "types/type_call.h"
 #include "wire/frame.h"
+#include "wire/operation.h"
 
 struct woken_key {
     struct map_node node;

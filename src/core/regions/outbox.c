@@ -4,6 +4,7 @@
 #include "links/progress.h"
 #include "regions/shipping_state.h"
 #include "replica/unsynced_batches.h"
+#include "wire/operation.h"
 
 enum {
     /* A shipment and its receipt cost several system calls, which local clients would feel at one for each write. */

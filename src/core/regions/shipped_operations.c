@@ -2,6 +2,7 @@
 
 #include "links/lane.h"
 #include "links/progress.h"
+#include "wire/operation.h"
 
 enum {
     RESULT_GRACE_MS = 4000, /* beyond the operation's deadline */

@@ -4,6 +4,7 @@
 #include "links/lane.h"
 #include "replica/label.h"
 #include "shared/shard_state.h"
+#include "wire/operation.h"
 
 /* A transaction gets two deadlines to drop its record, and this long for each further piece. */
 enum { PATIENCE_DEADLINES = 2, PATIENCE_MS_PER_PIECE = 1000 };

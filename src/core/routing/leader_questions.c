@@ -2,6 +2,7 @@
 
 #include "routing/router.h"
 #include "shared/shard_state.h"
+#include "wire/operation.h"
 
 static void send(struct shard *shard, struct operation operation, const struct leader_question *question,
                  const struct origin *origin) {

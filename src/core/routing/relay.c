@@ -22,6 +22,7 @@
 #include "routing/sloppy.h"
 #include "shared/kept_operation.h"
 #include "wire/operations/abandoned_message.h"
+#include "wire/operations/operation_message.h"
 #include "wire/transactions/group_message.h"
 
 enum { RELAY_TRIES = 3, LEADER_SEARCH_MS = 20, RELAY_GRACE_MS = 50, MARGIN_DIVISOR = 32 };

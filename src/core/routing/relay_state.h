@@ -10,6 +10,7 @@
 #include "ring/ring.h"
 #include "shared/origin.h"
 #include "shared/shard_state.h"
+#include "wire/operation.h"
 
 struct relay {
     struct map_node node;

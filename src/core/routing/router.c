@@ -18,6 +18,7 @@
 #include "ring/regional_key.h"
 #include "shared/shard_state.h"
 #include "coordinator/coordinator_state.h"
+#include "wire/operations/operation_message.h"
 
 /* The client's shard cannot see whether this one is saturated (shared/deadline.h). */
 static enum reason reason_to_send(const struct shard *shard, const struct result *result) {

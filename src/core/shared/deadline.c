@@ -2,6 +2,7 @@
 
 #include "base/numbers.h"
 #include "shared/shard_state.h"
+#include "wire/operation.h"
 
 /* ---- retries ---- */
 

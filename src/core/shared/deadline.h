@@ -38,7 +38,7 @@
 #define GRAMME_CORE_SHARED_DEADLINE_H
 
 #include "base/identity.h"
-#include "wire/operation.h"
+#include "wire/result.h"
 
 struct shard;
 

@@ -1,6 +1,7 @@
 #include "shared/kept_operation.h"
 
 #include "shared/shard_state.h"
+#include "wire/operation.h"
 
 struct blob operation_keep(struct shard *shard, const struct operation *operation, struct operation *ret_kept) {
     struct blob bytes = blob_take(&shard->blobs, operation->key.size + operation->value.size + operation->context.size);

@@ -3,7 +3,7 @@
 #define GRAMME_CORE_SHARED_KEPT_OPERATION_H
 
 #include "base/blobs.h"
-#include "wire/operation.h"
+#include "wire/result.h"
 
 struct shard;
 

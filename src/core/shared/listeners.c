@@ -1,6 +1,7 @@
 #include "shared/listeners.h"
 
 #include "shared/shard_state.h"
+#include "wire/operation.h"
 
 static void on_turn_end_due(struct shard *shard, struct alarm *alarm) {
     timers_cancel(&shard->timers, &alarm->timer);

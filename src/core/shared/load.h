@@ -28,7 +28,7 @@
 #include "base/load/run_queue.h"
 #include "shared/alarm.h"
 #include "shared/budget.h"
-#include "wire/operation.h"
+#include "wire/result.h"
 
 #define STORE_FAILED_DETAIL "IOERR this node's storage has failed and accepts no writes; nothing was written"
 #define DISK_FULL_DETAIL    "IOERR the disk is full; nothing was written"

@@ -1,6 +1,7 @@
 #include "shared/origin.h"
 
 #include "shared/shard_state.h"
+#include "wire/operation.h"
 
 /* Whether the cluster is at fault, and not the request. */
 static bool is_failure(const struct result *result) {
@@ -64,4 +65,8 @@ void origin_answer_problem(struct shard *shard, const struct origin *origin, con
         result.detail = arena_copy(&shard->scratch, buffer_view(&shard->encoded));
     }
     origin_answer(shard, origin, &result);
+}
+
+bool origin_is_remote(const struct origin *origin, const struct operation *operation) {
+    return origin->source.lane != NULL || operation->stamp_ms != 0;
 }

@@ -60,9 +60,7 @@ static inline bool origin_has(const struct origin *origin, enum requester_trait 
 }
 
 /* Whether another node has forwarded the operation, perhaps by way of another shard of this one. */
-static inline bool origin_is_remote(const struct origin *origin, const struct operation *operation) {
-    return origin->source.lane != NULL || operation->stamp_ms != 0;
-}
+bool origin_is_remote(const struct origin *origin, const struct operation *operation);
 
 static inline void origin_abandon_if_from(struct origin *origin, const struct source *source, uint64_t token) {
     origin->is_abandoned |= origin->kind == ORIGIN_MESSAGE && origin->token == token &&

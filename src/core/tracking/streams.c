@@ -6,6 +6,7 @@
 #include "links/lane.h"
 #include "tracking/changes.h"
 #include "tracking/transport.h"
+#include "wire/operation.h"
 
 /* A stream's id ends in its destination: an address, and one of these bits unless it is for watches. A replica resets
  * subscriptions more often than watches, so they do not share a stream. */

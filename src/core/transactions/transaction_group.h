@@ -11,6 +11,7 @@
 #include "base/list.h"
 #include "shared/alarm.h"
 #include "shared/origin.h"
+#include "wire/operation.h"
 
 /* Transactions can form a group if these are equal. */
 struct transaction_class {

@@ -3,6 +3,7 @@
 #define GRAMME_FRONT_COMMANDS_COMMANDS_H
 
 #include "front/call.h"
+#include "wire/operation.h"
 
 /* connection.c */
 void run_ping(struct call *call);

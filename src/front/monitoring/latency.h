@@ -9,7 +9,7 @@
 #include "base/list.h"
 #include "base/map.h"
 #include "base/pool.h"
-#include "wire/operation.h"
+#include "wire/result.h"
 
 struct answer;
 struct call;

@@ -1,4 +1,5 @@
 #include "front/state.h"
+#include "wire/operation.h"
 
 enum { BUSY_KEYS_PER_SLAB = 256 };
 
@@ -77,4 +78,8 @@ void busy_key_end(struct busy_keys *keys, struct busy_key *key, enum key_use use
         map_remove(&keys->map, &key->node);
         pool_give(&keys->pool, key);
     }
+}
+
+size_t key_waiter_bytes(const struct operation *operation) {
+    return sizeof(struct key_waiter) + operation->key.size + operation->value.size + operation->context.size;
 }

@@ -8,6 +8,7 @@
 
 #include "front/state.h"
 #include "version/object.h"
+#include "wire/operation.h"
 
 /* A result that came. */
 struct answer {

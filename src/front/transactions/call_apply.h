@@ -7,6 +7,7 @@
 #define GRAMME_FRONT_TRANSACTIONS_CALL_APPLY_H
 
 #include "front/call.h"
+#include "wire/operation.h"
 
 struct result call_apply(struct call *call, const struct operation *operation);
 /* Applies a QUERY or an UPDATE of the collection `arguments[1]` (types/type_call.h). The result's object is its reply.

@@ -15,6 +15,7 @@
 #define GRAMME_TABLES_GROWTH_SPLIT_H
 
 #include "tables/programs.h"
+#include "wire/operation.h"
 
 /* The values are sent. */
 enum split_command {

@@ -9,6 +9,7 @@
 
 #include "base/limits.h"
 #include "wire/message.h"
+#include "wire/operations/attempt.h"
 
 /* The limit for all replies of one write. Beyond it, receipts have only their ids. */
 enum { RECEIPT_BYTES_MAX = 1024 * 1024 };

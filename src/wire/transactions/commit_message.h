@@ -4,6 +4,7 @@
 #define GRAMME_WIRE_TRANSACTIONS_COMMIT_MESSAGE_H
 
 #include "wire/log/log_format.h"
+#include "wire/operations/attempt.h"
 
 /* ---- steps, from a transaction to the shard that holds its locks ---- */
 

@@ -3,6 +3,7 @@
 
 #include "version/object_codec.h"
 #include "version/shown.h"
+#include "wire/operation.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

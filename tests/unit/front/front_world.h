@@ -5,6 +5,7 @@
 
 #include "base/rng.h"
 #include "front/front.h"
+#include "wire/operation.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -3,6 +3,7 @@
 #define GRAMME_TESTS_SIM_REGIONAL_RIG_H
 
 #include "sim/faults/steward.h"
+#include "wire/operation.h"
 
 /* Region r0 is the home of the tables. r1 has a fallback node, and r2 is not a member at first. */
 enum { R0 = 0, R1 = 3, R2 = 7, RIG_NODES = 10, NODES_OF_R0 = 0x7, NODES_OF_R1 = 0x78, NODES_OF_R2 = 0x380 };

@@ -6,6 +6,7 @@
 #include "sim/regions/region_state.h"
 #include "wire/frame.h"
 #include "wire/message.h"
+#include "wire/operations/operation_message.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

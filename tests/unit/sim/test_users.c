@@ -6,6 +6,7 @@
 #include "shared/shard_state.h"
 #include "sim/world/cluster.h"
 #include "users/table.h"
+#include "wire/operation.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -3,6 +3,7 @@
 
 #include "wire/frame.h"
 #include "wire/message.h"
+#include "wire/operations/operation_message.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -8,6 +8,7 @@
 #include "shared/deadline.h"
 #include "shared/kept_operation.h"
 #include "shared/shard_state.h"
+#include "wire/operation.h"
 
 /* A node announces that it is impaired in its next tick, and then hands its partitions over. */
 static_assert(RETRY_PAUSE_MS >= 2 * HEARTBEAT_MS);

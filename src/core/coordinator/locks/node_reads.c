@@ -4,6 +4,7 @@
 #include "coordinator/locks/transfer_steps.h"
 #include "replica/collections/collection_work.h"
 #include "replica/collections/collections.h"
+#include "wire/operation.h"
 #include "wire/transactions/node_read_message.h"
 
 enum { ANSWER_BYTES_MAX = 4 * 1024 * 1024 };

@@ -4,6 +4,7 @@
 #include "links/lane.h"
 #include "replica/label.h"
 #include "shared/shard_state.h"
+#include "wire/operation.h"
 
 void attempts_init(struct shard *shard) {
     struct attempts *attempts = ARENA_ZEROED(&shard->permanent, struct attempts, 1);

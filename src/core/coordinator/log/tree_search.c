@@ -6,6 +6,7 @@
 #include "replica/collections/staging.h"
 #include "shared/shard_state.h"
 #include "version/object_codec.h"
+#include "wire/operation.h"
 
 /* ---- at each replica ---- */
 

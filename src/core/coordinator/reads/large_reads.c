@@ -3,6 +3,7 @@
 #include "coordinator/writes/large_writes.h"
 #include "links/lane.h"
 #include "shared/shard_state.h"
+#include "wire/operation.h"
 
 bool large_reads_may_postpone(const struct shard *shard, const struct operation *operation,
                               const struct origin *origin) {

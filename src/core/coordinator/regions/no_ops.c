@@ -3,6 +3,7 @@
 #include "replica/sync/trees.h"
 #include "ring/regional_key.h"
 #include "types/type_call.h"
+#include "wire/operation.h"
 
 static bool is_on_type(const struct operation *operation) {
     return operation_is(operation, TRAIT_COMMAND);

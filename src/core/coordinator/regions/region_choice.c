@@ -6,6 +6,7 @@
 #include "replica/sync/informed.h"
 #include "ring/database.h"
 #include "ring/regional_key.h"
+#include "wire/operation.h"
 #include "wire/transactions/script_message.h"
 
 void region_rings_clear(struct shard *shard) {

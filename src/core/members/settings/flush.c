@@ -4,6 +4,7 @@
 #include "members/settings/absence.h"
 #include "members/clock_bound.h"
 #include "shared/shard_state.h"
+#include "wire/operation.h"
 
 static write_handler on_durable;
 

@@ -6,6 +6,7 @@
 #include "ring/default_quorums.h"
 #include "shared/incidents.h"
 #include "shared/shard_state.h"
+#include "wire/operation.h"
 #include "wire/repair/fence_message.h"
 
 static write_handler on_durable;

@@ -4,6 +4,7 @@
 #include "links/lane.h"
 #include "members/tables/cluster_table.h"
 #include "shared/shard_state.h"
+#include "wire/operation.h"
 
 enum {
     RENEWAL_MS_PER_RANK = 500, /* members propose new voters one after another, in case the first ones fail */

@@ -10,6 +10,7 @@
 #include "base/blobs.h"
 #include "base/list.h"
 #include "shared/origin.h"
+#include "wire/operations/attempt.h"
 
 /* It is at the start of its own memory. */
 struct commit_id {

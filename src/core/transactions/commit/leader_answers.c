@@ -6,6 +6,7 @@
 #include "routing/leader_questions.h"
 #include "shared/shard_state.h"
 #include "transactions/commit/prepared.h"
+#include "wire/operation.h"
 
 enum { BARRIER_CHECK_MS = 2 };
 

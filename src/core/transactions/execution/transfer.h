@@ -19,6 +19,7 @@
 #define GRAMME_CORE_TRANSACTIONS_EXECUTION_TRANSFER_H
 
 #include "shared/origin.h"
+#include "wire/operation.h"
 #include "wire/transactions/group_message.h"
 
 struct transfer;

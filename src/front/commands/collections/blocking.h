@@ -18,6 +18,7 @@
 #define GRAMME_FRONT_COMMANDS_COLLECTIONS_BLOCKING_H
 
 #include "front/call.h"
+#include "wire/operation.h"
 
 enum { BLOCKING_TURN_MS = 2000 };
 
