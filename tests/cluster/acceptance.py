@@ -35,6 +35,7 @@ from long_runs.growing import growing
 from long_runs.kills_during_moves import killing
 from long_runs.long_regions import region_added_and_lost, regions_separated
 from long_runs.moving_from_redis import live_import, redis_versions, there_and_back, way_back
+from long_runs.shop_day import shop_day
 from membership.test_planned_work import planned_work
 from storage.test_edited_disk import PERIOD_S, key, load, met_all, one_key_changed_and_one_removed, value
 from support.links import LinkedCluster
@@ -490,7 +491,8 @@ RUNS = {"availability": availability_under_faults, "deletes": deletes, "stopped_
         "bank": bank_under_faults, "bullmq": bullmq, "sidekiq": sidekiq, "rq": rq, "celery": celery,
         "consumer_group": consumer_group, "backup_and_flush": backup_and_flush,
         "linearizable": linearizable_under_faults, "dynamodb": dynamodb_under_faults,
-        "regions_separated": regions_separated, "region_added_and_lost": region_added_and_lost}
+        "regions_separated": regions_separated, "region_added_and_lost": region_added_and_lost,
+        "shop_day": shop_day}
 
 
 def main():
