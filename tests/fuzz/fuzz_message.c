@@ -254,7 +254,7 @@ static void check_share_ask(struct view bytes) {
 /* Of an answer as it is, and of what it would be as one share's entries. */
 static void check_shares(struct view bytes) {
     struct reader answer = reader_of(bytes);
-    struct share share = {.entries = bytes};
+    struct share share = {.entries = bytes, .roots = bytes};
     do {
         struct reader keys = reader_of(share.entries);
         struct reader counts = reader_of(share.entries);
@@ -264,6 +264,10 @@ static void check_shares(struct view bytes) {
             ENSURE(key.key.size <= share.entries.size);
         }
         while (share_next_count(&counts, &count)) {
+        }
+        struct reader roots = reader_of(share.roots);
+        for (struct share_root root; share_next_root(&roots, &root);) {
+            ENSURE(root.root != 0);
         }
         (void)bitmap_has(share.told, PARTITION_COUNT_MOST);
     } while (share_next(&answer, &share));

@@ -1,6 +1,8 @@
 /* What the whole cluster has, told by one node: how the answers of several owners become one (queries/census.h). */
 #include "core_harness.h"
 #include "front/scripts/lookup.h"
+#include "replica/sync/trees.h"
+#include "shared/shard_state.h"
 #include "wire/message.h"
 #include "wire/operations/share_message.h"
 
@@ -26,9 +28,9 @@ static struct rig *with(const char *object, struct rig_options options) {
     return rig;
 }
 
-/* The peer answers the oldest question that it was asked, of all that it was asked for, and lacks nothing. */
-static void tells(struct rig *rig, char peer, struct position reached, const struct buffer *entries) {
-    struct share share = {.reached = reached};
+/* The peer answers the oldest question that it was asked. It lacks nothing, and tells all that it was asked for except
+ * the partitions whose roots it sends. */
+static void shares(struct rig *rig, char peer, struct share share) {
     struct buffer object = {0};
     struct buffer frames = {0};
     struct asked *asked = NULL;
@@ -38,9 +40,13 @@ static void tells(struct rig *rig, char peer, struct position reached, const str
     }
     assert_non_null(asked);
     asked->is_answered = true;
+    struct reader roots = reader_of(share.roots);
+    for (struct share_root root; share_next_root(&roots, &root);) {
+        asked->partitions[root.partition / 8] &= (uint8_t)~(1U << root.partition % 8);
+    }
+    share.author = rig->ids[peer - 'A'];
     share.told = view_of(asked->partitions, sizeof(asked->partitions));
     share.sure = share.told;
-    share.entries = entries == NULL ? (struct view){0} : buffer_view(entries);
     share_encode(&object, &share);
     struct message_result message = {.request = asked->request, .result = {.object = buffer_view(&object)}};
     message_encode_result(&frames, &message);
@@ -49,21 +55,25 @@ static void tells(struct rig *rig, char peer, struct position reached, const str
     buffer_release(&object);
 }
 
-static const struct position the_end = {.partition = RIG_PARTITIONS};
-
-static void tells_nothing(struct rig *rig, char peer) {
-    tells(rig, peer, the_end, NULL);
+static void tells(struct rig *rig, char peer, struct position reached, const struct buffer *entries) {
+    shares(rig, peer, (struct share){.reached = reached, .entries = buffer_view(entries)});
 }
 
+static const struct position the_end = {.partition = RIG_PARTITIONS};
+
 /* So many milliseconds from now. */
-static void tells_of_k(struct rig *rig, char peer, int64_t ms, bool is_shown) {
+static void tells_of_k_until(struct rig *rig, char peer, int64_t ms, bool is_shown, struct position reached) {
     struct wall_time wall = {(uint64_t)((int64_t)rig->moment.wall.ms + ms)};
     struct buffer entries = {0};
     share_write_key(&entries, &(struct share_key){.time = hybrid_time_of_wall(wall).value,
                                                   .is_shown = is_shown,
                                                   .key = rig_key_name(rig, "k")});
-    tells(rig, peer, the_end, &entries);
+    tells(rig, peer, reached, &entries);
     buffer_release(&entries);
+}
+
+static void tells_of_k(struct rig *rig, char peer, int64_t ms, bool is_shown) {
+    tells_of_k_until(rig, peer, ms, is_shown, the_end);
 }
 
 static void counts_k(struct rig *rig, char peer, uint64_t keys) {
@@ -80,10 +90,23 @@ static void says_with_k(struct rig *rig, bool has_k) {
     says(rig, line);
 }
 
-/* Storage answers this node's own scans a moment later. */
+static uint64_t *own_root(struct rig *rig) {
+    return &rig->shard->trees->of[rig_partition(rig, "k").value]->sum.low;
+}
+
+static void sends_root(struct rig *rig, char peer, uint64_t root) {
+    struct buffer roots = {0};
+    for (int repeat = 0; repeat < 2; repeat++) {
+        share_write_root(&roots, (struct share_root){rig_partition(rig, "k").value, root});
+    }
+    shares(rig, peer, (struct share){.reached = the_end, .roots = buffer_view(&roots)});
+    buffer_release(&roots);
+}
+
+/* One peer has all partitions, so one message will do. Storage answers this node's own scans a moment later. */
 static void scan(struct rig *rig) {
     client(rig, "SCAN 0");
-    says(rig, asked_b, asked_c);
+    says(rig, asked_c);
     pass_ms(rig, 200);
     says_nothing(rig);
 }
@@ -97,6 +120,11 @@ static void of_three_counts_the_middle_one_is_told(void **state) {
     says_nothing(rig);
     counts_k(rig, 'C', 2);
     says(rig, "client: :2");
+    client(rig, "DBSIZE");
+    rig_forget(rig);
+    counts_k(rig, 'B', 7);
+    tells(rig, 'C', the_end, &(struct buffer){0}); /* an empty partition has no entry */
+    says(rig, "client: :0");
     rig_free(rig);
 }
 
@@ -105,19 +133,51 @@ static void the_later_copy_says_whether_there_is_a_key(void **state) {
     (void)state;
     struct rig *rig = with("b1=x", (struct rig_options){0});
     scan(rig);
-    tells_of_k(rig, 'B', 60000, false);
-    tells_nothing(rig, 'C');
+    tells_of_k(rig, 'C', 60000, false);
     says_with_k(rig, false);
     scan(rig);
-    tells_of_k(rig, 'B', -60000, false);
-    tells_nothing(rig, 'C');
+    tells_of_k(rig, 'C', -60000, false);
     says_with_k(rig, true);
     rig_free(rig);
     rig = with("b1=(deleted)", (struct rig_options){0});
     scan(rig);
-    tells_of_k(rig, 'B', 60000, true);
-    tells_nothing(rig, 'C');
+    tells_of_k(rig, 'C', 60000, true);
     says_with_k(rig, true);
+    rig_free(rig);
+}
+
+static void a_verifier_with_the_same_root_lists_nothing(void **state) {
+    (void)state;
+    struct rig *rig = with("b1=x", (struct rig_options){0});
+    scan(rig);
+    sends_root(rig, 'C', *own_root(rig));
+    says_with_k(rig, true);
+    rig_free(rig);
+}
+
+/* It has the whole deadline again, however long the first round took. */
+static void a_verifier_with_another_root_is_asked_for_its_keys(void **state) {
+    (void)state;
+    struct rig *rig = with("b1=x", (struct rig_options){0});
+    scan(rig);
+    pass_ms(rig, rig->shard->options.deadline_ms - 250);
+    sends_root(rig, 'C', *own_root(rig) + 1);
+    says(rig, asked_c);
+    pass_ms(rig, 200);
+    tells_of_k(rig, 'C', 60000, false);
+    says_with_k(rig, false);
+    rig_free(rig);
+}
+
+/* The scan may have missed a write that has arrived since it began. */
+static void a_root_from_after_the_scan_began_does_not_match(void **state) {
+    (void)state;
+    struct rig *rig = with("b1=x", (struct rig_options){0});
+    client(rig, "SCAN 0");
+    says(rig, asked_c);
+    sends_root(rig, 'C', ++*own_root(rig));
+    pass_ms(rig, 200);
+    says(rig, asked_c);
     rig_free(rig);
 }
 
@@ -125,10 +185,9 @@ static void for_one_that_dies_another_is_asked(void **state) {
     (void)state;
     struct rig *rig = with(NULL, (struct rig_options){0});
     scan(rig);
-    tells_nothing(rig, 'C');
-    peer_dies(rig, 'B');
-    says(rig, asked_c);
-    tells_of_k(rig, 'C', 0, true);
+    peer_dies(rig, 'C');
+    says(rig, asked_b);
+    tells_of_k(rig, 'B', 0, true);
     says_with_k(rig, true);
     rig_free(rig);
 }
@@ -154,12 +213,10 @@ static void nothing_is_told_beyond_the_least_place_reached(void **state) {
     uint32_t partition = rig_partition(rig, "k").value;
     assert_int_not_equal(partition, 0);
     scan(rig);
-    tells_of_k(rig, 'B', 0, true);
-    tells(rig, 'C', (struct position){.partition = partition}, NULL);
-    says(rig, asked_b, asked_c);
+    tells_of_k_until(rig, 'C', 0, true, (struct position){.partition = partition});
+    says(rig, asked_b);
     pass_ms(rig, 200);
     tells_of_k(rig, 'B', 0, true);
-    tells_nothing(rig, 'C');
     says_with_k(rig, true);
     rig_free(rig);
 }
@@ -238,6 +295,9 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(of_three_counts_the_middle_one_is_told),
         cmocka_unit_test(the_later_copy_says_whether_there_is_a_key),
+        cmocka_unit_test(a_verifier_with_the_same_root_lists_nothing),
+        cmocka_unit_test(a_verifier_with_another_root_is_asked_for_its_keys),
+        cmocka_unit_test(a_root_from_after_the_scan_began_does_not_match),
         cmocka_unit_test(for_one_that_dies_another_is_asked),
         cmocka_unit_test(without_a_quorum_nothing_is_told),
         cmocka_unit_test(nothing_is_told_beyond_the_least_place_reached),

@@ -98,13 +98,25 @@ static void small_partitions_are_scanned_together(void **state) {
     struct rig *rig = with_known_trees((struct rig_options){0});
     rig->holds_scans = true;
     client(rig, "KEYS *");
-    for (uint32_t width = 1; width <= LISTING_ROUND_SCANS_MAX; width *= 2) {
-        assert_int_equal(rig->disk.scan_count, width);
-        for (uint32_t i = 0; i < width; i++) {
-            scan_answers(rig, false, width < LISTING_ROUND_SCANS_MAX);
-        }
+    assert_int_equal(rig->disk.scan_count, 1);
+    scan_answers(rig, false, true);
+    assert_int_equal(rig->disk.scan_count, LISTING_ROUND_SCANS_MAX);
+    for (uint32_t i = 0; i < LISTING_ROUND_SCANS_MAX; i++) {
+        scan_answers(rig, false, false);
     }
     assert_int_equal(rig->disk.scan_count, 1); /* the last round has met larger partitions */
+    rig_free(rig);
+}
+
+/* A round that is late is dropped whole, so a wide one would make no progress. */
+static void rounds_on_a_slow_disk_only_double(void **state) {
+    (void)state;
+    struct rig *rig = with_known_trees((struct rig_options){0});
+    rig->holds_scans = true;
+    client(rig, "KEYS *");
+    pause_ms(rig, LISTING_LATE_MS / 8);
+    scan_answers(rig, false, true);
+    assert_int_equal(rig->disk.scan_count, 2);
     rig_free(rig);
 }
 
@@ -219,6 +231,7 @@ int main(void) {
         cmocka_unit_test(what_no_tree_tells_is_counted),
         cmocka_unit_test(a_slow_disk_is_not_waited_for),
         cmocka_unit_test(small_partitions_are_scanned_together),
+        cmocka_unit_test(rounds_on_a_slow_disk_only_double),
         cmocka_unit_test(what_is_deleted_or_expired_is_not_listed),
         cmocka_unit_test(flushed_keys_are_not_read),
         cmocka_unit_test(one_node_shows_a_key),

@@ -84,8 +84,11 @@ static bool has_unmerged_past(const struct acceptor *acceptor) {
     return acceptor->state != ACCEPTOR_UNUSED && acceptor->state != ACCEPTOR_READY;
 }
 
+/* A listing asks this of every partition, so an idle shard answers without a cache miss. */
 bool open_log_is_recovering(const struct shard *shard, struct partition partition) {
-    return shard->acceptors->of != NULL && has_unmerged_past(&shard->acceptors->of[partition.value]) &&
+    const struct acceptors *acceptors = shard->acceptors;
+    return acceptors->of != NULL && (acceptors->wanted + acceptors->loading > 0 || !list_empty(&acceptors->open)) &&
+           has_unmerged_past(&acceptors->of[partition.value]) &&
            (ring_replica_count(shard->ring) == 1 || availability_reason(shard, partition) == REASON_NOT_LEADER);
 }
 

@@ -34,6 +34,7 @@ struct census {
     uint32_t end;          /* the first partition that is not wanted */
     uint32_t window;       /* partitions, from that one on */
     struct blob asked;     /* for each of them, bit i: its i-th owner was asked */
+    struct blob verifiers; /* likewise: that one was asked only for its root */
     uint32_t waiting;      /* answers; one more while questions go out */
     struct buffer answers; /* sized shares; of THREADS sized answers */
     struct buffer unclear; /* the sized keys that are being read, because their latest copies have gaps */
@@ -88,6 +89,7 @@ static struct census *census_new(struct shard *shard, const struct operation *op
 static void forget(struct shard *shard, struct census *census) {
     list_remove(&census->link);
     blob_give(&shard->blobs, &census->asked);
+    blob_give(&shard->blobs, &census->verifiers);
     blob_give(&shard->blobs, &census->text);
     release_buffers(census);
     ring_free(census->ring);
@@ -164,51 +166,90 @@ static uint32_t replicas_asked_first(const struct shard *shard, const struct cen
     return census->question == SHARE_COUNT ? LIMIT_REPLICAS : count;
 }
 
-/* Bitmaps of what each member is to be asked, NULL for those who are not; in scratch memory. */
-struct questions {
-    uint8_t **of;
-    bool has_any;
+/* The cheapest replica comes first. One that gets a question anyway needs no message of its own. */
+enum replica_rank : uint8_t { RANK_SELF, RANK_ASKED, RANK_HEALTHY, RANK_IMPAIRED, RANK_UNREACHABLE, RANKS };
+
+/* What a member is to be asked in a round. The bitmaps are in scratch memory, and NULL while they are empty. */
+struct question {
+    uint8_t *asked;
+    uint8_t *compared;
+    enum replica_rank rank;
 };
 
-static void add_question(struct shard *shard, struct census *census, struct questions *questions, uint32_t index,
-                         uint32_t place) {
-    struct member_index member =
-        ring_preference(census->ring, (struct partition){(uint16_t)(census->from.partition + index)})[place];
-    uint8_t **bitmap = &questions->of[member.value];
-    if (*bitmap == NULL) {
-        size_t bytes = bitmap_bytes(census->window);
-        *bitmap = arena_take(&shard->scratch, bytes);
-        memset(*bitmap, 0, bytes);
-    }
-    bitmap_add(*bitmap, index);
-    census->asked.data[index] |= (uint8_t)(1 << place);
-    questions->has_any = true;
-}
-
-enum replica_rank { RANK_SELF, RANK_HEALTHY, RANK_IMPAIRED, RANKS };
-
 static enum replica_rank rank_of(const struct shard *shard, struct member_index member) {
+    if (!peer_is_alive(shard, member)) {
+        return RANK_UNREACHABLE;
+    }
     if (peer_is_impaired(shard, member)) {
         return RANK_IMPAIRED;
     }
     return member_index_equal(member, shard->self) ? RANK_SELF : RANK_HEALTHY;
 }
 
+static struct question *questions_new(struct shard *shard, const struct census *census) {
+    const size_t members = ring_member_count(census->ring);
+    struct question *questions = ARENA_ARRAY(&shard->scratch, struct question, members);
+    for (size_t i = 0; i < members; i++) {
+        questions[i] = (struct question){.rank = rank_of(shard, (struct member_index){(uint16_t)i})};
+    }
+    return questions;
+}
+
+static inline void add_question(struct shard *shard, struct census *census, struct question *question, uint32_t index,
+                                uint32_t place, bool is_verifier) {
+    if (question->asked == NULL) {
+        question->asked = ARENA_ZEROED(&shard->scratch, uint8_t, bitmap_bytes(census->window));
+        question->compared = ARENA_ZEROED(&shard->scratch, uint8_t, bitmap_bytes(census->window));
+        question->rank = question->rank == RANK_HEALTHY ? RANK_ASKED : question->rank;
+    }
+    bitmap_add(question->asked, index);
+    census->asked.data[index] |= (uint8_t)(1 << place);
+    if (is_verifier) {
+        bitmap_add(question->compared, index);
+        census->verifiers.data[index] |= (uint8_t)(1 << place);
+    }
+}
+
+static const struct member_index *replicas_of(const struct census *census, uint32_t index) {
+    return ring_preference(census->ring, (struct partition){(uint16_t)(census->from.partition + index)});
+}
+
+struct replica_demand {
+    uint32_t needed;
+    uint32_t wanted;  /* no fewer */
+    uint32_t listing; /* any further replica is a verifier */
+};
+
 /* Asks `wanted` more reachable replicas, the cheapest first. An impaired one is asked only to make up the `needed`. */
-static void choose_owners(struct shard *shard, struct census *census, struct questions *questions, uint32_t index,
-                          uint32_t needed, uint32_t wanted) {
-    uint32_t asked = 0;
-    struct partition partition = {(uint16_t)(census->from.partition + index)};
-    const struct member_index *list = ring_preference(census->ring, partition);
-    uint32_t owners = ring_replica_count(census->ring);
-    for (enum replica_rank rank = RANK_SELF; rank < RANKS; rank++) {
-        for (uint32_t place = 0; place < owners && asked < (rank == RANK_IMPAIRED ? needed : wanted); place++) {
-            bool was_asked = (census->asked.data[index] >> place & 1) != 0;
-            if (rank_of(shard, list[place]) == rank && !was_asked && peer_is_alive(shard, list[place])) {
-                add_question(shard, census, questions, index, place);
-                asked++;
-            }
+static void choose_owners(struct shard *shard, struct census *census, struct question *questions, uint32_t index,
+                          struct replica_demand demand) {
+    constexpr uint32_t RANK_BITS = 8;
+    static_assert(LIMIT_REPLICAS <= RANK_BITS && RANKS * RANK_BITS <= 64);
+    const struct member_index *replicas = replicas_of(census, index);
+    uint64_t candidates = 0; /* a bit for each, ordered by rank and then by place */
+    for (uint32_t place = ring_replica_count(census->ring); place-- > 0;) {
+        const uint64_t is_new = ~census->asked.data[index] >> place & 1;
+        candidates |= is_new << (questions[replicas[place].value].rank * RANK_BITS + place);
+    }
+    for (uint32_t asked = 0; candidates != 0; asked++, candidates &= candidates - 1) {
+        const uint32_t bit = (uint32_t)__builtin_ctzll(candidates);
+        const uint32_t rank = bit / RANK_BITS;
+        const uint32_t place = bit % RANK_BITS;
+        if (rank == RANK_UNREACHABLE || asked >= (rank == RANK_IMPAIRED ? demand.needed : demand.wanted)) {
+            return;
         }
+        add_question(shard, census, &questions[replicas[place].value], index, place, asked >= demand.listing);
+    }
+}
+
+/* Asks these verifiers for their keys. Each is asked once, and its root then counts no more. */
+static void recall_verifiers(struct shard *shard, struct census *census, struct question *questions, uint32_t index,
+                             uint8_t places) {
+    ENSURE((places & ~census->verifiers.data[index]) == 0);
+    census->verifiers.data[index] &= (uint8_t)~places;
+    for (uint32_t left = places; left != 0; left &= left - 1) {
+        const uint32_t place = (uint32_t)__builtin_ctz(left);
+        add_question(shard, census, &questions[replicas_of(census, index)[place].value], index, place, false);
     }
 }
 
@@ -293,9 +334,12 @@ static void answer_share(struct shard *shard, const struct share_ask *ask, const
 /* Those shards of this node that have any of it. */
 static void ask_shards(struct shard *shard, struct census *census, const struct share_ask *ask) {
     bool is_wanted[LIMIT_SHARDS] = {false};
-    for (uint32_t index = 0; index < 8 * ask->asked.size; index++) {
+    uint32_t unwanted = shard->options.shard_count;
+    for (uint32_t index = 0; unwanted > 0 && index < 8 * ask->asked.size; index++) {
         if (bitmap_has(ask->asked, index)) {
-            is_wanted[shard_of_partition(shard, (struct partition){(uint16_t)(ask->first + index)})] = true;
+            bool *flag = &is_wanted[shard_of_partition(shard, (struct partition){(uint16_t)(ask->first + index)})];
+            unwanted -= *flag ? 0 : 1;
+            *flag = true;
         }
     }
     struct origin origin = origin_of(&requester, census->id);
@@ -329,35 +373,86 @@ static void ask_member(struct shard *shard, struct census *census, struct member
 
 /* What the answers so far come to, for each partition of the window; in scratch memory. */
 struct tallies {
-    uint8_t *told; /* owners that told of it */
-    uint8_t *sure; /* of these, such as have all that they should */
+    uint8_t *told;      /* owners that told of it */
+    uint8_t *sure;      /* of these, such as have all that they should */
+    uint8_t *differing; /* bit i: the i-th replica is a verifier whose root no listing matches */
     struct position reached;
 };
 
-static struct tallies tallies_of(struct shard *shard, const struct census *census) {
-    struct tallies tallies = {.told = ARENA_ARRAY(&shard->scratch, uint8_t, census->window),
-                              .sure = ARENA_ARRAY(&shard->scratch, uint8_t, census->window),
-                              .reached.partition = census->from.partition + census->window};
-    memset(tallies.told, 0, census->window);
-    memset(tallies.sure, 0, census->window);
-    struct reader answers = reader_of(buffer_view(&census->answers));
-    struct share share;
-    while (share_next(&answers, &share)) {
-        tallies.reached = is_before(share.reached, tallies.reached) ? share.reached : tallies.reached;
-        for (uint32_t index = 0; index < census->window; index++) {
-            tallies.told[index] = (uint8_t)(tallies.told[index] + (bitmap_has(share.told, index) ? 1 : 0));
-            tallies.sure[index] = (uint8_t)(tallies.sure[index] + (bitmap_has(share.sure, index) ? 1 : 0));
+static void tally_bitmap(uint8_t *counts, uint32_t window, struct view bitmap) {
+    for (uint32_t byte = 0; byte < min_u64(bitmap.size, bitmap_bytes(window)); byte++) {
+        for (uint32_t bits = bitmap.data[byte]; bits != 0; bits &= bits - 1) {
+            counts[8 * byte + (uint32_t)__builtin_ctz(bits)]++;
         }
+    }
+}
+
+/* For each partition, the root of a replica that has listed all that it should have, or 0. */
+static const uint64_t *listed_roots(struct shard *shard, const struct census *census) {
+    uint64_t *listed = ARENA_ZEROED(&shard->scratch, uint64_t, census->window);
+    struct reader answers = reader_of(buffer_view(&census->answers));
+    for (struct share share; share_next(&answers, &share);) {
+        struct reader roots = reader_of(share.roots);
+        for (struct share_root root; share_next_root(&roots, &root);) {
+            const uint32_t index = root.partition - census->from.partition;
+            if (index < census->window && listed[index] == 0 && bitmap_has(share.sure, index)) {
+                listed[index] = root.root;
+            }
+        }
+    }
+    return listed;
+}
+
+static void tally_verifiers(struct shard *shard, const struct census *census, struct tallies *tallies) {
+    const uint64_t *listed = listed_roots(shard, census);
+    uint8_t *counted = ARENA_ZEROED(&shard->scratch, uint8_t, census->window); /* a share may repeat a root */
+    struct reader answers = reader_of(buffer_view(&census->answers));
+    for (struct share share; share_next(&answers, &share);) {
+        struct member_index author;
+        struct reader roots = reader_of(ring_find_member(census->ring, share.author, &author) ? share.roots : VIEW(""));
+        for (struct share_root root; share_next_root(&roots, &root);) {
+            const uint32_t index = root.partition - census->from.partition;
+            if (index >= census->window || bitmap_has(share.told, index)) {
+                continue;
+            }
+            const uint8_t bit = ring_replica_bit(census->ring, (struct partition){root.partition}, author) &
+                                census->verifiers.data[index] & (uint8_t)~counted[index];
+            counted[index] |= bit;
+            if (bit != 0 && root.root == listed[index]) {
+                tallies->told[index]++;
+                tallies->sure[index]++;
+            } else {
+                tallies->differing[index] |= bit;
+            }
+        }
+    }
+}
+
+static struct tallies tallies_of(struct shard *shard, const struct census *census) {
+    const size_t room = 8 * bitmap_bytes(census->window);
+    struct tallies tallies = {.told = ARENA_ZEROED(&shard->scratch, uint8_t, room),
+                              .sure = ARENA_ZEROED(&shard->scratch, uint8_t, room),
+                              .differing = ARENA_ZEROED(&shard->scratch, uint8_t, room),
+                              .reached.partition = census->from.partition + census->window};
+    struct reader answers = reader_of(buffer_view(&census->answers));
+    bool has_roots = false;
+    for (struct share share; share_next(&answers, &share);) {
+        tallies.reached = is_before(share.reached, tallies.reached) ? share.reached : tallies.reached;
+        tally_bitmap(tallies.told, census->window, share.told);
+        tally_bitmap(tallies.sure, census->window, share.sure);
+        has_roots = has_roots || share.roots.size > 0;
+    }
+    if (has_roots) {
+        tally_verifiers(shard, census, &tallies);
     }
     return tallies;
 }
 
-/* What is still to be asked for before all up to the place that was reached can be told; 0: nothing. */
+/* How many more replicas must tell of the partition. */
 static uint32_t owners_missing(const struct census *census, const struct tallies *tallies, uint32_t index,
                                uint32_t needed) {
-    struct position begin = {.partition = census->from.partition + index};
     bool is_told = tallies->sure[index] >= needed || tallies->told[index] == ring_replica_count(census->ring);
-    return is_told || !is_before(begin, tallies->reached) ? 0 : needed - tallies->sure[index];
+    return is_told ? 0 : needed - tallies->sure[index];
 }
 
 /* The middle one of the owners' counts, of two the greater: the one that is off lacks what the others have, or has not
@@ -416,7 +511,11 @@ static uint64_t keys_counted(struct shard *shard, const struct census *census, c
         }
     }
     for (uint32_t index = 0; census->from.partition + index < tallies->reached.partition; index++) {
-        sum += live_count(&counts[index]);
+        if (counts[index].replicas > 0) { /* the others that count have sent no entry, and stay at 0 */
+            const uint32_t replicas = tallies->sure[index] > 0 ? tallies->sure[index] : tallies->told[index];
+            counts[index].replicas = (uint32_t)min_u64(replicas, LIMIT_REPLICAS);
+            sum += live_count(&counts[index]);
+        }
     }
     return sum;
 }
@@ -559,41 +658,66 @@ static void refuse_short(struct shard *shard, struct census *census) {
     }
 }
 
-/* Asks whoever is needed; puts the answers together when nobody is. */
-static void go_on(struct shard *shard, struct census *census) {
-    uint32_t needed = owners_needed(shard, census);
-    const uint32_t asked_first = replicas_asked_first(shard, census);
-    bool is_first = census->waiting == 0 && buffer_size(&census->answers) == 0;
-    uint32_t members = (uint32_t)ring_member_count(census->ring);
-    struct questions questions = {.of = ARENA_ARRAY(&shard->scratch, uint8_t *, members)};
-    struct tallies tallies = tallies_of(shard, census);
-    bool is_short = false;
-    memset(questions.of, 0, members * sizeof(*questions.of));
-    for (uint32_t index = 0; index < census->window; index++) {
-        uint32_t missing = owners_missing(census, &tallies, index, needed);
-        is_short = is_short || missing > 0;
+struct round_plan {
+    struct question *questions; /* by member */
+    bool is_short;
+    bool recalls_verifiers;
+};
+
+/* Nothing is needed of the partitions behind the place that all answers have reached. */
+static struct round_plan plan_round(struct shard *shard, struct census *census, const struct tallies *tallies,
+                                    bool is_first) {
+    const uint32_t needed = owners_needed(shard, census);
+    const struct replica_demand first = {needed, replicas_asked_first(shard, census),
+                                         census->question == SHARE_KEYS ? 1 : LIMIT_REPLICAS};
+    struct round_plan plan = {.questions = questions_new(shard, census)};
+    for (uint32_t index = 0; is_before((struct position){census->from.partition + index, 0}, tallies->reached);
+         index++) {
+        uint32_t missing = owners_missing(census, tallies, index, needed);
+        plan.is_short = plan.is_short || missing > 0;
+        if (tallies->differing[index] != 0) {
+            recall_verifiers(shard, census, plan.questions, index, tallies->differing[index]);
+            missing -= (uint32_t)min_u64(missing, (uint64_t)__builtin_popcount(tallies->differing[index]));
+            plan.recalls_verifiers = true;
+        }
         if (missing > 0) {
-            choose_owners(shard, census, &questions, index, missing, is_first ? asked_first : missing);
+            choose_owners(shard, census, plan.questions, index,
+                          is_first ? first : (struct replica_demand){missing, missing, missing});
         }
     }
-    if (!is_short) {
+    return plan;
+}
+
+/* Asks whoever is needed; puts the answers together when nobody is. */
+static void go_on(struct shard *shard, struct census *census) {
+    const bool is_first = census->waiting == 0 && buffer_size(&census->answers) == 0;
+    const struct tallies tallies = tallies_of(shard, census);
+    const struct round_plan plan = plan_round(shard, census, &tallies, is_first);
+    if (!plan.is_short && !plan.recalls_verifiers) {
         put_together(shard, census, &tallies);
         return;
     }
-    if (!is_first && impairment_suspects_peer(shard)) {
-        /* A bad node may have used up the deadline, and must not fail the listing. Each replica is asked only once. */
+    if (plan.recalls_verifiers || (!is_first && impairment_suspects_peer(shard))) {
+        /* A verifier has had no time to scan yet. A bad node may have used up the deadline, and must not fail the
+         * listing. Each replica is asked for its keys only once. */
         census->deadline.ns =
             max_u64(census->deadline.ns, instant_after_ms(shard_now(shard), shard->options.deadline_ms).ns);
     }
-    if (!questions.has_any || shard_now(shard).ns >= census->deadline.ns) {
+    const size_t members = ring_member_count(census->ring);
+    size_t index = 0;
+    while (index < members && plan.questions[index].asked == NULL) {
+        index++;
+    }
+    if (index == members || shard_now(shard).ns >= census->deadline.ns) {
         refuse_short(shard, census);
         return;
     }
     uint64_t id = census->id;
     census->waiting++;
-    for (size_t index = 0; index < members; index++) {
-        if (questions.of[index] != NULL) {
-            struct share_ask ask = ask_of(census, view_of(questions.of[index], bitmap_bytes(census->window)));
+    for (; index < members; index++) {
+        if (plan.questions[index].asked != NULL) {
+            struct share_ask ask = ask_of(census, view_of(plan.questions[index].asked, bitmap_bytes(census->window)));
+            ask.compared = view_of(plan.questions[index].compared, ask.asked.size);
             ask_member(shard, census, (struct member_index){(uint16_t)index}, &ask);
         }
     }
@@ -820,6 +944,7 @@ static void begin(struct shard *shard, const struct operation *operation, const 
     census->window = question == SHARE_COUNT || all == 1 ? all : window_of(shard, census);
     census->asked = blob_take(&shard->blobs, census->window);
     memset(census->asked.data, 0, census->window);
+    census->verifiers = blob_copy(&shard->blobs, blob_view(&census->asked));
     go_on(shard, census);
 }
 

@@ -11,6 +11,10 @@
  * owner that may lack some of a partition counts for it only where all owners have spoken, as with reads. Of counts,
  * which cannot be merged, all owners in reach are asked, and the middle one is told; of two the greater.
  *
+ * Only the first of those replicas lists its keys. The others are *verifiers*, and send their Merkle roots. A verifier
+ * whose root equals the one from before the first replica's scan has nothing that the scan could miss, so it counts as
+ * if it had listed the same keys. Any other verifier is then asked for its keys.
+ *
  * A collection's copy can have the latest write and lack an earlier one, which may have emptied or filled it. If no
  * complete copy is as recent, the key is read like any other, which merges the copies.
  *

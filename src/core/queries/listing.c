@@ -20,6 +20,8 @@ static_assert(1 << LISTING_SHARD_BITS >= LIMIT_SHARDS, "a cursor names any shard
 
 struct scan_round {
     struct partition partitions[LISTING_ROUND_SCANS_MAX];
+    uint64_t roots[LISTING_ROUND_SCANS_MAX]; /* from before each scan; see root_of() */
+    struct instant began;
     uint32_t scans;
     uint32_t awaited;
     bool is_void;
@@ -51,10 +53,12 @@ struct listing_request {
     uint8_t database;
     /* Of a share: */
     bool is_share;
-    uint32_t first;     /* partition: bit 0 of the bitmaps */
-    struct blob asked;  /* bitmap */
-    struct blob told;   /* the same */
-    struct blob unsure; /* the same: this owner may lack some of it */
+    uint32_t first;       /* partition: bit 0 of the bitmaps */
+    struct blob asked;    /* bitmap */
+    struct blob compared; /* the same */
+    struct blob told;     /* the same */
+    struct blob unsure;   /* the same: this owner may lack some of it */
+    struct buffer roots;
 };
 
 static scan_handler on_scanned;
@@ -66,10 +70,9 @@ void listing_init(struct shard *shard) {
 }
 
 void listing_release(struct shard *shard) {
-    struct list_node *node;
-    while ((node = list_first(&shard->listing->requests)) != NULL) {
-        list_remove(node);
-        buffer_release(&CONTAINER_OF(node, struct listing_request, link)->keys); /* its blobs end with the shard's */
+    LIST_DRAIN (struct listing_request, request, link, &shard->listing->requests) {
+        buffer_release(&request->keys); /* its blobs end with the shard's */
+        buffer_release(&request->roots);
     }
     pool_release(&shard->listing->request_pool);
     census_release(shard);
@@ -132,7 +135,9 @@ static void forget(struct shard *shard, struct listing_request *request) {
     }
     list_remove(&request->link);
     buffer_release(&request->keys);
+    buffer_release(&request->roots);
     blob_give(&shard->blobs, &request->pattern);
+    blob_give(&shard->blobs, &request->compared);
     blob_give(&shard->blobs, &request->asked);
     blob_give(&shard->blobs, &request->told);
     blob_give(&shard->blobs, &request->unsure);
@@ -167,7 +172,9 @@ static void answer_share(struct shard *shard, struct listing_request *request, s
     struct share share = {.reached = reached,
                           .told = blob_view(&request->told),
                           .sure = blob_view(sure),
-                          .entries = buffer_view(&request->keys)};
+                          .entries = buffer_view(&request->keys),
+                          .roots = buffer_view(&request->roots),
+                          .author = ring_member(shard->ring, shard->self)->id};
     buffer_clear(&shard->encoded);
     share_encode(&shard->encoded, &share);
     struct result result = {.outcome = OUTCOME_DONE, .object = buffer_view(&shard->encoded)};
@@ -201,73 +208,118 @@ static void answer_here(struct shard *shard, struct listing_request *request) {
 
 /* Of a share: whatever this owner holds of what it was asked for. */
 static bool is_shown(const struct shard *shard, const struct listing_request *request, struct partition partition) {
+    if (request->is_share && !bitmap_has(blob_view(&request->asked), partition.value - request->first)) {
+        return false;
+    }
     if (shard_of_partition(shard, partition) != shard->options.shard_index) {
         return false;
     }
-    return request->is_share ? partition.value >= request->first &&
-                                   bitmap_has(blob_view(&request->asked), partition.value - request->first) &&
-                                   replica_role(shard, partition) == ROLE_HOLDER &&
+    return request->is_share ? replica_role(shard, partition) == ROLE_HOLDER &&
                                    !informed_is_withheld(shard, partition) && !open_log_is_recovering(shard, partition)
                              : lanes_is_primary(shard, partition);
 }
 
-static bool is_whole(const struct shard *shard, struct partition partition) {
+/* The first partition behind all that the request may show. */
+static uint32_t end_of(const struct shard *shard, const struct listing_request *request) {
+    const uint32_t partitions = ring_partition_count(shard->ring);
+    return request->is_share ? (uint32_t)min_u64(request->first + 8 * request->asked.size, partitions) : partitions;
+}
+
+static bool is_in_sync(const struct shard *shard, struct partition partition) {
     const struct keyspace_table *table = shard->options.keyspaces;
-    bool is_informed = !open_log_is_recovering(shard, partition);
     for (size_t index = 0; index < table->count; index++) {
-        is_informed = is_informed && replica_is_informed(shard, &table->keyspaces[index], partition);
+        if (!replica_is_informed(shard, &table->keyspaces[index], partition)) {
+            return false;
+        }
     }
-    return is_informed;
+    return true;
+}
+
+/* A share shows no partition whose log is recovering. */
+static bool is_whole(const struct shard *shard, const struct listing_request *request, struct partition partition) {
+    return is_in_sync(shard, partition) && (request->is_share || !open_log_is_recovering(shard, partition));
+}
+
+/* 0 if the partition is empty, or no root vouches for it. */
+static uint64_t root_of(const struct shard *shard, struct partition partition) {
+    const struct hash_tree *tree = trees_known(shard, partition);
+    return tree != NULL && is_in_sync(shard, partition) ? tree->sum.low : 0;
+}
+
+static bool is_told(const struct listing_request *request, struct partition partition) {
+    return bitmap_has(blob_view(&request->told), partition.value - request->first);
 }
 
 static void note_told(const struct shard *shard, struct listing_request *request, struct partition partition) {
     uint32_t bit = partition.value - request->first;
     bitmap_add(request->told.data, bit);
-    if (!is_whole(shard, partition)) {
+    if (!is_in_sync(shard, partition)) {
         bitmap_add(request->unsure.data, bit);
     }
 }
 
 static void add_count(const struct shard *shard, struct listing_request *request, struct partition partition,
                       uint64_t keys, uint64_t expired) {
-    if (request->is_share) {
-        share_write_count(&request->keys, &(struct share_count){partition.value, keys});
-        if (expired > 0) {
-            share_write_count(&request->keys, &(struct share_count){partition.value | SHARE_COUNT_EXPIRED, expired});
-        }
-        note_told(shard, request, partition);
+    if (!request->is_share) {
+        request->count += keys - expired;
         return;
     }
-    request->count += keys - expired;
+    if (keys > 0) {
+        share_write_count(&request->keys, &(struct share_count){partition.value, keys});
+    }
+    if (expired > 0) {
+        share_write_count(&request->keys, &(struct share_count){partition.value | SHARE_COUNT_EXPIRED, expired});
+    }
+    note_told(shard, request, partition);
 }
 
 static bool is_empty(const struct hash_tree *tree) {
     return digest_equal(tree->sum, (struct digest){0});
 }
 
+static bool count_by_tree(struct shard *shard, struct listing_request *request, struct partition partition) {
+    uint64_t keys = 0;
+    if (request->place != 0) {
+        return false;
+    }
+    if (!trees_is_flushed(shard, partition, request->database) &&
+        ((floor_is_mixed(&shard->floor) && cleanup_is_pending(shard, partition)) ||
+         !trees_count_keys(shard, partition, request->database, &keys))) {
+        return false;
+    }
+    add_count(shard, request, partition, keys,
+              keys > 0 ? trees_expired_keys(shard, partition, request->database).keys : 0);
+    return true;
+}
+
+/* A root cannot stand for the rest of a partition whose first keys are in the share. */
+static bool tell_root(struct shard *shard, struct listing_request *request, struct partition partition) {
+    const bool will_do =
+        bitmap_has(blob_view(&request->compared), partition.value - request->first) && !is_told(request, partition);
+    const uint64_t root = will_do ? root_of(shard, partition) : 0;
+    if (root != 0) {
+        share_write_root(&request->roots, (struct share_root){partition.value, root});
+    }
+    return root != 0;
+}
+
 /* False: a scan has to tell. */
 static bool tell_by_tree(struct shard *shard, struct listing_request *request, struct partition partition) {
     const struct hash_tree *tree = trees_known(shard, partition);
-    if (request->place != 0 || tree == NULL) {
+    if (tree == NULL) {
         return false;
     }
-    uint64_t keys;
-    const bool is_flushed = trees_is_flushed(shard, partition, request->database);
-    if (request->question == LISTING_COUNT && is_flushed) {
-        add_count(shard, request, partition, 0, 0);
-        return true;
+    if (request->question == LISTING_COUNT) {
+        return count_by_tree(shard, request, partition);
     }
-    bool may_have_flushed = floor_is_mixed(&shard->floor) && cleanup_is_pending(shard, partition);
-    if (request->question == LISTING_COUNT && !may_have_flushed &&
-        trees_count_keys(shard, partition, request->database, &keys)) {
-        add_count(shard, request, partition, keys, trees_expired_keys(shard, partition, request->database).keys);
-        return true;
+    if (!request->is_share) {
+        return trees_is_flushed(shard, partition, request->database);
     }
-    if (request->question != LISTING_COUNT && request->is_share && (is_flushed || is_empty(tree))) {
+    if (is_empty(tree) || trees_is_flushed(shard, partition, request->database)) {
         note_told(shard, request, partition);
         return true;
     }
-    return is_flushed;
+    return tell_root(shard, request, partition);
 }
 
 /* Partitions are counted as a whole: two owners' counts of a part could not be compared. */
@@ -293,7 +345,7 @@ static uint32_t records_per_scan(const struct listing_request *request) {
 
 static bool add_scan(struct shard *shard, struct listing_request *request, struct partition partition) {
     struct scan_round *round = &request->round;
-    if (request->is_share && !is_whole(shard, partition)) { /* the replica may catch up before the disk answers */
+    if (request->is_share && !is_in_sync(shard, partition)) { /* the replica may catch up before the disk answers */
         bitmap_add(request->unsure.data, partition.value - request->first);
     }
     const struct scan_range range = {STORAGE_OBJECTS,           partition,         request->place, request->last_place,
@@ -302,6 +354,7 @@ static bool add_scan(struct shard *shard, struct listing_request *request, struc
                              request->id * LISTING_ROUND_SCANS_MAX + round->scans)) {
         return false;
     }
+    round->roots[round->scans] = root_of(shard, partition);
     round->partitions[round->scans++] = partition;
     round->awaited++;
     return true;
@@ -311,14 +364,15 @@ static void begin_round(struct shard *shard, struct listing_request *request, st
     /* Up to the next place that a cursor can name: that is hardly ever more than nothing. */
     request->last_place = is_enough(request) ? request->place | lower_bits(shard) : UINT64_MAX;
     request->rounds_left -= request->rounds_left > 0 ? 1 : 0;
-    request->round = (struct scan_round){.keys_from = buffer_size(&request->keys)};
+    request->round = (struct scan_round){.began = shard_now(shard), .keys_from = buffer_size(&request->keys)};
     if (!add_scan(shard, request, partition)) {
         refuse(shard, request, STORE_FAILED_DETAIL);
         return;
     }
-    while (request->round.scans < request->width && ++partition.value < ring_partition_count(shard->ring)) {
+    const uint32_t end = end_of(shard, request);
+    while (request->round.scans < request->width && ++partition.value < end) {
         if (is_shown(shard, request, partition) &&
-            (!is_whole(shard, partition) ||
+            (!is_whole(shard, request, partition) ||
              (!tell_by_tree(shard, request, partition) && !add_scan(shard, request, partition)))) {
             return; /* walk() deals with this partition after the round */
         }
@@ -327,13 +381,13 @@ static void begin_round(struct shard *shard, struct listing_request *request, st
 
 /* To the next partition that has to be scanned; answers at the end of the shard, or when enough is told. */
 static void walk(struct shard *shard, struct listing_request *request) {
-    uint32_t partitions = ring_partition_count(shard->ring);
-    for (; request->partition < partitions; request->partition++, request->place = 0) {
+    const uint32_t end = end_of(shard, request);
+    for (; request->partition < end; request->partition++, request->place = 0) {
         struct partition partition = {(uint16_t)request->partition};
         if (!is_shown(shard, request, partition)) {
             continue;
         }
-        if (!request->is_share && !is_whole(shard, partition)) {
+        if (!request->is_share && !is_whole(shard, request, partition)) {
             refuse(shard, request, "NOQUORUM this node is still catching up and may lack keys; retry shortly");
             return;
         }
@@ -431,12 +485,17 @@ static struct listing_request *find(const struct shard *shard, uint64_t id) {
     return NULL;
 }
 
-/* Of a share: what a scan has shown of a partition, or the last of it. */
-static void take_part(struct shard *shard, struct listing_request *request, struct partition partition, bool is_end) {
+/* Of a share: what a scan of the round has shown of its partition, or the last of it. Only the root from before a
+ * partition's first scan is no later than all of its keys. */
+static void take_part(struct shard *shard, struct listing_request *request, uint32_t scan, bool is_end) {
+    const struct partition partition = request->round.partitions[scan];
     if (!request->is_share) {
         return;
     }
     if (request->question != LISTING_COUNT) {
+        if (request->round.roots[scan] != 0 && !is_told(request, partition)) {
+            share_write_root(&request->roots, (struct share_root){partition.value, request->round.roots[scan]});
+        }
         note_told(shard, request, partition);
     } else if (is_end) {
         add_count(shard, request, partition, request->count, 0);
@@ -456,24 +515,32 @@ static uint64_t estimate_skipped(const struct shard *shard, const struct listing
     return keys > page->count ? keys - page->count : 0;
 }
 
-/* Whether a round of twice as many scans will probably stay within the limits of one scan and of the answer. */
-static bool may_widen(const struct listing_request *request) {
+/* As many scans as will probably stay within the limits of one scan, of the answer and of its time, judging by the
+ * round that has ended. */
+static uint32_t next_width(const struct shard *shard, const struct listing_request *request) {
+    enum { ROUND_MS = LISTING_LATE_MS / 8 };
     const struct scan_round *round = &request->round;
+    if (request->question != LISTING_KEYS || request->place != 0 || keys_examined(request) >= request->most) {
+        return 1;
+    }
     const uint64_t examined = round->count + round->skipped / STORAGE_SKIPS_PER_RECORD;
-    return request->question == LISTING_KEYS && request->place == 0 && 2 * round->record_bytes <= LISTING_SCAN_BYTES &&
-           keys_examined(request) + 2 * (examined + 1) <= request->most;
+    const uint64_t by_keys = (request->most - keys_examined(request)) / (examined + 1);
+    const uint64_t by_bytes = LISTING_SCAN_BYTES / (round->record_bytes + 1);
+    /* A slow disk may still serve several scans at once. */
+    const uint64_t by_time = max_u64(2, ROUND_MS * NS_PER_MS / (shard_now(shard).ns - round->began.ns + 1));
+    const uint64_t factor = min_u64(min_u64(by_keys, by_bytes), by_time);
+    return (uint32_t)max_u64(1, min_u64(round->scans * factor, LISTING_ROUND_SCANS_MAX));
 }
 
 /* `page` is that of the scan that has ended last. */
 static void accept_round(struct shard *shard, struct listing_request *request, const struct scan_page *page) {
     const struct scan_round *round = &request->round;
     const bool is_partition_end = page->is_end && request->last_place == UINT64_MAX;
-    const uint32_t doubled = 2 * round->scans < LISTING_ROUND_SCANS_MAX ? 2 * round->scans : LISTING_ROUND_SCANS_MAX;
     request->count += round->count;
     request->skipped += round->skipped;
-    request->width = is_partition_end && may_widen(request) ? doubled : 1;
+    request->width = is_partition_end ? next_width(shard, request) : 1;
     for (uint32_t i = 0; i < round->scans; i++) {
-        take_part(shard, request, round->partitions[i], is_partition_end);
+        take_part(shard, request, i, is_partition_end);
     }
     request->has_scanned = true;
     request->partition = round->partitions[round->scans - 1].value + (is_partition_end ? 1U : 0U);
@@ -525,7 +592,7 @@ static void arm(struct shard *shard, struct listing_request *request) {
 static void on_late(struct shard *shard, struct alarm *alarm) {
     struct listing_request *request = CONTAINER_OF(alarm, struct listing_request, late);
     bool counts_parts = request->is_share && request->question == LISTING_COUNT;
-    if (counts_parts && request->has_scanned && buffer_size(&request->keys) == 0) {
+    if (counts_parts && request->has_scanned && request->partition == request->first) {
         arm(shard, request); /* of a part nothing could be told */
         return;
     }
@@ -611,6 +678,7 @@ void listing_begin_share(struct shard *shard, const struct share_ask *ask, const
     request->most = ask->most;
     request->pattern = stored_pattern(shard, ask->database, request->question == LISTING_KEYS ? ask->text : VIEW(""));
     request->asked = blob_copy(&shard->blobs, ask->asked);
+    request->compared = blob_copy(&shard->blobs, ask->compared);
     request->told = empty_bitmap(shard, ask->asked.size);
     request->unsure = empty_bitmap(shard, ask->asked.size);
     walk(shard, request);

@@ -12,14 +12,16 @@
  * it.
  *
  * Handing a scan to the storage costs more than reading a small partition. A request therefore works in *rounds*, whose
- * scans are in flight together. The first round has one scan, and the number doubles for as long as they find little.
+ * scans are in flight together. The first round has one scan, and the next has more the less that one has found.
  * A round of several scans counts only if each has read its whole partition. Otherwise its keys are dropped, and the
  * request goes on from the same place with a single scan.
  *
  * Counts need no scan where the hash tree of the partition is known and no flush is being swept.
  *
  * A share is of the partitions that the asker names, whoever else owns them: the asker puts several owners' together.
- * Nothing is refused for want of data then, but it is said of which partitions this owner may lack some. */
+ * Nothing is refused for want of data then, but it is said of which partitions this owner may lack some. Where
+ * the asker only compares this copy with another, a replica that is in sync answers with its Merkle root and scans
+ * nothing. */
 #ifndef GRAMME_CORE_QUERIES_LISTING_H
 #define GRAMME_CORE_QUERIES_LISTING_H
 

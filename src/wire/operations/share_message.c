@@ -11,6 +11,7 @@ void share_ask_encode(struct buffer *buffer, const struct share_ask *ask) {
     write_u16(buffer, ask->first);
     write_u64(buffer, ask->place);
     write_sized(buffer, ask->asked);
+    write_sized(buffer, ask->compared);
     write_sized(buffer, ask->text);
 }
 
@@ -24,9 +25,11 @@ bool share_ask_decode(struct view bytes, struct share_ask *ret_ask) {
     ask.first = read_u16(&reader);
     ask.place = read_u64(&reader);
     ask.asked = read_sized(&reader);
+    ask.compared = read_sized(&reader);
     ask.text = read_sized(&reader);
     if (!reader_finished(&reader) || question < SHARE_KEYS || question > SHARE_THREADS || most > UINT32_MAX ||
-        ask.asked.size > PARTITION_COUNT_MOST / 8 || !database_is_listable(ask.database)) {
+        ask.asked.size > PARTITION_COUNT_MOST / 8 || ask.compared.size > ask.asked.size ||
+        !database_is_listable(ask.database)) {
         return false;
     }
     *ret_ask = ask;
@@ -40,12 +43,14 @@ static size_t sized_bytes(struct view view) {
 
 void share_encode(struct buffer *buffer, const struct share *share) {
     write_varint(buffer, sizeof(uint32_t) + sizeof(uint64_t) + sized_bytes(share->told) + sized_bytes(share->sure) +
-                             sized_bytes(share->entries));
+                             sized_bytes(share->entries) + sized_bytes(share->roots) + sizeof(share->author.bytes));
     write_u32(buffer, share->reached.partition);
     write_u64(buffer, share->reached.place);
     write_sized(buffer, share->told);
     write_sized(buffer, share->sure);
     write_sized(buffer, share->entries);
+    write_sized(buffer, share->roots);
+    write_bytes(buffer, view_of(share->author.bytes, sizeof(share->author.bytes)));
 }
 
 bool share_next(struct reader *answer, struct share *ret_share) {
@@ -58,6 +63,8 @@ bool share_next(struct reader *answer, struct share *ret_share) {
     share.told = read_sized(&reader);
     share.sure = read_sized(&reader);
     share.entries = read_sized(&reader);
+    share.roots = read_sized(&reader);
+    read_into(&reader, share.author.bytes, sizeof(share.author.bytes));
     answer->failed = answer->failed || !reader_finished(&reader);
     *ret_share = share;
     return !answer->failed;
@@ -110,4 +117,20 @@ bool share_next_count(struct reader *entries, struct share_count *ret_count) {
     ret_count->partition = read_u16(entries);
     ret_count->keys = read_varint(entries);
     return !entries->failed;
+}
+
+void share_write_root(struct buffer *roots, struct share_root root) {
+    ENSURE(root.root != 0);
+    write_u16(roots, root.partition);
+    write_u64(roots, root.root);
+}
+
+bool share_next_root(struct reader *roots, struct share_root *ret_root) {
+    if (reader_left(roots) == 0 || roots->failed) {
+        return false;
+    }
+    ret_root->partition = read_u16(roots);
+    ret_root->root = read_u64(roots);
+    roots->failed = roots->failed || ret_root->root == 0;
+    return !roots->failed;
 }

@@ -7,6 +7,7 @@
 #define GRAMME_WIRE_OPERATIONS_SHARE_MESSAGE_H
 
 #include "base/codec.h"
+#include "base/identity.h"
 #include "version/object.h"
 
 /* The first byte; those of struct listing_ask are others. */
@@ -23,7 +24,9 @@ struct share_ask {
     uint16_t first;    /* partition: bit 0 of `asked`, and of the bitmaps that answer */
     uint64_t place;    /* in that one, from where on */
     struct view asked; /* bitmap of partitions */
-    struct view text;  /* KEYS: as in struct listing_ask */
+    struct view
+        compared;     /* KEYS: bitmap of those for which a Merkle root will do, because another replica lists them */
+    struct view text; /* KEYS: as in struct listing_ask */
 };
 
 /* A place among all keys: they are in the order of their partitions, and within one in that of their places. */
@@ -37,6 +40,15 @@ struct share {
     struct view told;        /* bitmap: partitions of which this one told what it has, be it in part */
     struct view sure;        /* the same, of those where that is all that it should have */
     struct view entries;     /* KEYS: share_key, COUNT: share_count, again and again */
+    struct view roots;       /* KEYS: a series of share_root */
+    struct node_id author;
+};
+
+/* The Merkle root of a replica that is in sync. If the share also tells the partition, the root is from before the
+ * scan, so the keys are at least as recent. */
+struct share_root {
+    uint16_t partition;
+    uint64_t root; /* its low half, and never 0 */
 };
 
 /* Of a copy that may be gone meanwhile, or at another owner: the latest word on a key says whether there is one. */
@@ -48,7 +60,8 @@ struct share_key {
     bool has_gaps; /* the copy is a collection that lacks some of the writes before `time` */
 };
 
-/* A count may be followed by another with this bit in its partition, which says how many of those keys have expired. */
+/* A partition that is told and has no keys needs no count. A count may be followed by another with this bit in its
+ * partition, which says how many of those keys have expired. */
 enum { SHARE_COUNT_EXPIRED = 0x8000 };
 
 struct share_count {
@@ -68,6 +81,8 @@ void share_write_key(struct buffer *entries, const struct share_key *key);
 bool share_next_key(struct reader *entries, struct share_key *ret_key);
 void share_write_count(struct buffer *entries, const struct share_count *count);
 bool share_next_count(struct reader *entries, struct share_count *ret_count);
+void share_write_root(struct buffer *roots, struct share_root root);
+bool share_next_root(struct reader *roots, struct share_root *ret_root);
 
 /* ---- bitmaps ---- */
 

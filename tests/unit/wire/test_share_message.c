@@ -19,6 +19,7 @@ static void a_question_comes_back(void **state) {
                             .first = 700,
                             .place = UINT64_MAX - 1,
                             .asked = view_of(bits, sizeof(bits)),
+                            .compared = view_of(bits, 1),
                             .text = VIEW("who")};
     share_ask_encode(&bytes, &ask);
     assert_true(share_ask_decode(buffer_view(&bytes), &back));
@@ -27,6 +28,7 @@ static void a_question_comes_back(void **state) {
     assert_int_equal(back.most, 1000);
     assert_int_equal(back.first, 700);
     assert_true(back.place == UINT64_MAX - 1 && view_equal(back.asked, ask.asked) && view_equal(back.text, ask.text));
+    assert_true(view_equal(back.compared, ask.compared));
     for (size_t size = 0; size < buffer_size(&bytes); size++) {
         assert_false(share_ask_decode(view_slice(buffer_view(&bytes), 0, size), &back));
     }
@@ -75,10 +77,32 @@ static void several_shares_make_an_answer(void **state) {
     buffer_release(&bytes);
 }
 
+static void roots_come_back_with_their_author(void **state) {
+    (void)state;
+    struct buffer bytes = {0};
+    struct buffer roots = {0};
+    struct share share = {.author.bytes = {1, 2, 3}};
+    struct share back;
+    struct share_root root;
+    share_write_root(&roots, (struct share_root){9, UINT64_MAX});
+    write_u16(&roots, 10);
+    write_u64(&roots, 0); /* it would match a partition that nobody has listed */
+    share.roots = buffer_view(&roots);
+    share_encode(&bytes, &share);
+    struct reader answer = reader_of(buffer_view(&bytes));
+    assert_true(share_next(&answer, &back) && node_id_equal(back.author, share.author));
+    struct reader reader = reader_of(back.roots);
+    assert_true(share_next_root(&reader, &root) && root.partition == 9 && root.root == UINT64_MAX);
+    assert_false(share_next_root(&reader, &root));
+    buffer_release(&roots);
+    buffer_release(&bytes);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_question_comes_back),
         cmocka_unit_test(several_shares_make_an_answer),
+        cmocka_unit_test(roots_come_back_with_their_author),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
