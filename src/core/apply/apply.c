@@ -173,11 +173,12 @@ static size_t spliced_size(const struct operation *operation, struct view before
 
 static struct blob splice(const struct operation *operation, struct view before, struct blobs *blobs) {
     struct blob spliced = blob_take(blobs, spliced_size(operation, before));
-    if (spliced.size > 0) {
-        memset(spliced.data, 0, spliced.size);
-    }
+    const size_t offset = splice_offset(operation, before);
     view_store(spliced.data, before);
-    view_store(spliced.data + splice_offset(operation, before), operation->value);
+    if (offset > before.size) {
+        memset(spliced.data + before.size, 0, offset - before.size);
+    }
+    view_store(spliced.data + offset, operation->value);
     return spliced;
 }
 
