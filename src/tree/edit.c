@@ -138,10 +138,9 @@ static void put(struct tree *tree, struct view key, struct view value) {
  */
 void tree_put(struct tree *tree, struct view key, struct view value) {
     struct tree_lookup *lookup = tree->lookup;
-    bool is_remembered = tree_remembers(tree, key);
     size_t reshapes = tree->forest->reshapes;
     put(tree, key, value);
-    if (is_remembered && tree->forest->reshapes == reshapes && tree->forest->status == FOREST_COMPLETE) {
+    if (tree->forest->reshapes == reshapes && tree->forest->status == FOREST_COMPLETE) {
         lookup->position.is_exact = true;
         lookup->leaf_bytes = path_bytes(&lookup->path, 0).size;
     }

@@ -93,21 +93,58 @@ bool path_find(struct tree_path *path, struct view key, struct node_position *re
     }
 }
 
-bool tree_remembers(const struct tree *tree, struct view key) {
+/* The leaf can only have changed if a damaged pointer makes another tree share it. */
+static bool has_path(const struct tree *tree) {
     const struct tree_lookup *lookup = tree->lookup;
-    /* The leaf can only have changed if a damaged pointer makes another tree share it. */
     return lookup->leaf_bytes > 0 && lookup->leaf_bytes == path_bytes(&lookup->path, 0).size &&
-           tree->forest->status == FOREST_COMPLETE && view_equal(key, key_buffer_view(&lookup->key));
+           tree->forest->status == FOREST_COMPLETE;
+}
+
+bool tree_remembers(const struct tree *tree, struct view key) {
+    return key.size > 0 && has_path(tree) && view_equal(key, key_buffer_view(&tree->lookup->key));
+}
+
+static bool is_last_leaf(const struct tree_path *path) {
+    struct node_entry entry;
+    for (uint32_t level = 1; level <= path->top; level++) {
+        const struct view node = path_bytes(path, level);
+        if (!node_read(node, path->steps[level].offset, &entry) || entry.end != node.size) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* A key before the leaf's first entry or behind its last may belong to a neighbour. */
+static bool find_in_leaf(struct tree_path *path, struct view key, struct node_position *ret_position) {
+    const struct view leaf = path_bytes(path, 0);
+    if (!node_find(leaf, key, ret_position)) {
+        return false;
+    }
+    path->steps[0].offset = ret_position->offset;
+    return ret_position->is_exact ||
+           (ret_position->previous > 0 && (ret_position->offset < leaf.size || is_last_leaf(path)));
 }
 
 bool tree_look_up(struct tree *tree, struct view key) {
     struct tree_lookup *lookup = tree->lookup;
+    lookup->path.tree = tree;
     if (tree_remembers(tree, key)) {
-        lookup->path.tree = tree;
+        return true;
+    }
+    const struct tree_node *last_leaf = has_path(tree) ? lookup->path.steps[0].node : NULL;
+    lookup->key.size = 0;
+    if (last_leaf != NULL && lookup->is_in_run && find_in_leaf(&lookup->path, key, &lookup->position)) {
         return true;
     }
     lookup->leaf_bytes = 0;
-    return path_start(&lookup->path, tree) && path_find(&lookup->path, key, &lookup->position);
+    if (!path_start(&lookup->path, tree) || !path_find(&lookup->path, key, &lookup->position)) {
+        return false;
+    }
+    lookup->is_in_run = last_leaf == NULL ? lookup->is_in_run : last_leaf == lookup->path.steps[0].node;
+    lookup->leaf_bytes = path_bytes(&lookup->path, 0).size;
+    ENSURE(lookup->leaf_bytes > 0);
+    return true;
 }
 
 bool path_span(struct tree_path *path, uint32_t level, struct key_range range, struct node_span *ret_span) {

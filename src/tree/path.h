@@ -19,10 +19,11 @@ struct tree_path {
 };
 
 /* The result of a tree's latest search for one key. A get, a put and a seek of the same key usually follow each other,
- * and share it. */
+ * and share it. Searches for neighbouring keys, as in a copy or a merge, share its path. */
 struct tree_lookup {
-    size_t leaf_bytes; /* the size of the leaf at the time; 0: the result must not be reused */
-    struct key_buffer key;
+    size_t leaf_bytes;     /* the size of the leaf at the time; 0: the path must not be reused */
+    bool is_in_run;        /* the last two searches ended in one leaf, so the next one tries that leaf first */
+    struct key_buffer key; /* empty: the position must not be reused */
     struct node_position position;
     struct tree_path path;
 };

@@ -10,6 +10,7 @@ void tree_open(struct tree *tree, struct forest *forest, struct view root, tree_
     *node = (struct tree_node){.bytes = root};
     struct tree_lookup *lookup = ARENA_ARRAY(forest->arena, struct tree_lookup, 1);
     lookup->leaf_bytes = 0;
+    lookup->is_in_run = false;
     lookup->key = (struct key_buffer){0};
     *tree = (struct tree){.forest = forest, .measure = measure, .context = context, .root = node, .lookup = lookup};
 }
@@ -33,9 +34,8 @@ bool tree_get(struct tree *tree, struct view key, struct view *ret_value) {
         return false;
     }
     struct tree_node *leaf = lookup->path.steps[0].node;
-    if (lookup->leaf_bytes == 0) {
+    if (lookup->key.size == 0) {
         key_buffer_advance(&lookup->key, &(struct node_entry){.suffix = key}, tree->forest->arena);
-        lookup->leaf_bytes = leaf->bytes.size;
     }
     struct node_entry entry;
     if (!lookup->position.is_exact || !node_read(leaf->bytes, lookup->position.offset, &entry)) {

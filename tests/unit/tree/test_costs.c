@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "base/hash.h"
+#include "tree/path.h"
 
 enum { ENTRIES = 10000, LARGE_BYTES = 1 << 20, LONG_KEY_BYTES = 70000 };
 
@@ -253,6 +254,34 @@ static void test_depth_is_logarithmic(void **state) {
     }
 }
 
+/* A search from the root resets the path's count of visited nodes. */
+static size_t is_searched_from_root(struct tree *tree, uint64_t number) {
+    struct number_key key;
+    struct view value;
+    tree->lookup->path.visited = SIZE_MAX;
+    if (!tree_get(tree, number_key(&key, 1, number), &value)) {
+        tree_put(tree, number_key(&key, 1, number), VIEW("some value"));
+    }
+    return tree->lookup->path.visited != SIZE_MAX;
+}
+
+/* The first pass appends even numbers, the second finds them, and the third fills the gaps, also between two leaves. */
+static void test_neighbouring_keys_share_a_path(void **state) {
+    (void)state;
+    struct rig rig;
+    rig_init(&rig, normal_limits);
+    for (uint64_t pass = 0; pass < 3; pass++) {
+        size_t searches = 0;
+        for (uint64_t i = 0; i < ENTRIES; i++) {
+            searches += is_searched_from_root(&rig.trees[COUNTED], 2 * i + pass / 2);
+        }
+        assert_in_range(searches, 1, ENTRIES / 5);
+        rig_commit(&rig);
+        (void)rig_check(&rig);
+    }
+    rig_release(&rig);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_queues_fill_their_leaves),
@@ -265,6 +294,7 @@ int main(void) {
         cmocka_unit_test(test_a_large_entry_is_written_once),
         cmocka_unit_test(test_long_keys_keep_the_tree_shallow),
         cmocka_unit_test(test_depth_is_logarithmic),
+        cmocka_unit_test(test_neighbouring_keys_share_a_path),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
