@@ -257,7 +257,8 @@ struct item_list item_list_sorted(struct item_list list, item_comparison *compar
     return (struct item_list){items, count};
 }
 
-/* The stored elements of a span of the cheapest order, sorted as collection_list() describes. */
+/* The stored elements of a span of the cheapest order. Only all of them together are sorted as collection_list()
+ * describes. A part stays as it is stored, so that looking it up in another collection visits each leaf once. */
 static struct item_list list_stored(const struct collection *collection, struct span span) {
     struct item *items = ARENA_ARRAY(collection->arena, struct item, span_count(span));
     uint32_t count = read_span(collection, cheapest_order(collection), span, FORWARDS, items);
@@ -266,7 +267,8 @@ static struct item_list list_stored(const struct collection *collection, struct 
         list.items[i] = &items[i];
         pace(collection->arena, PACE_COMPARISON);
     }
-    return is_ordered_by_name(collection) ? list : item_list_sorted(list, item_compare_dots, collection->arena);
+    const bool needs_sort = span_count(span) == collection->source->count && !is_ordered_by_name(collection);
+    return needs_sort ? item_list_sorted(list, item_compare_dots, collection->arena) : list;
 }
 
 struct item_list collection_list(const struct collection *collection) {

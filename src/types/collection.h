@@ -89,7 +89,7 @@ struct item_list {
 /* All elements. Lists and streams are in name order. Other kinds are in dot order, followed by the elements that the
  * command has added, in the order of adding. No range may have been removed. */
 struct item_list collection_list(const struct collection *collection);
-/* One batch of a scan, in dot order. `ret_next` is the cursor of the next batch, or 0 after the last batch. */
+/* One batch of a scan, in dot order if it is the only one. `ret_next` is the next cursor, or 0 after the last batch. */
 struct item_list collection_scan(const struct collection *collection, uint64_t cursor, uint64_t wanted,
                                  uint64_t *ret_next);
 

@@ -531,7 +531,7 @@ static void test_large_collections_give_the_right_replies(void **state) {
     assert_reply(*state, NAMES, LARGE, "zlexcount k (m000000007 [m9", ":899999992\r\n");
     assert_reply(*state, STREAM, LARGE, "xtrim k minid 900000000", ":899999999\r\n");
     assert_reply(*state, LIST, LARGE, "lpos k v3 rank -1", ":999999987\r\n");
-    assert_reply(*state, SET, SMALL, "sscan k 1 count 2", "*2\r\n$1\r\n3\r\n*2\r\n$3\r\nm38\r\n$3\r\nm39\r\n");
+    assert_reply(*state, SET, SMALL, "sscan k 1 count 2", "*2\r\n$1\r\n3\r\n*2\r\n$3\r\nm39\r\n$3\r\nm38\r\n");
     assert_reply(*state, HASH, LARGE, "hgetall k", "-" LIMIT_ERROR_REPLY "\r\n");
     assert_int_equal(((struct world *)*state)->calls, 0);
 }
