@@ -189,7 +189,7 @@ struct operation {
         } update;
         struct {
             bool is_watch;     /* it begins a WATCH, and has AT_FIRST */
-            bool omits_string; /* a long string may be empty in the result; never with `is_watch` */
+            bool omits_string; /* `context` may name the part to keep (string_range.h); never with `is_watch` */
         } read;
         struct {
             uint32_t bytes_max; /* a larger collection is answered with its header; 0: with an error */

@@ -49,7 +49,7 @@ static void a_read_waits_for_memory_and_keeps_its_place(void **state) {
     struct memory_budget shared;
     struct rig *rig = node_new(&shared);
     shared.used[MEMORY_FOR_CLIENTS] += MEMORY_LIMIT;
-    client(rig, "STRLEN k");
+    client(rig, "BITCOUNT k");
     client(rig, "SET k short");
     client_of(rig, 1, "INCR small");
     pass_ms(rig, 100);
@@ -57,7 +57,7 @@ static void a_read_waits_for_memory_and_keeps_its_place(void **state) {
     assert_string_equal(last_reply(rig, 1), ":1");
     shared.used[MEMORY_FOR_CLIENTS] -= MEMORY_LIMIT;
     pass_ms(rig, 5);
-    assert_true(was_said(rig, "client: :300000"));
+    assert_true(was_said(rig, "client: :1200000"));
     assert_string_equal(last_reply(rig, 0), "OK");
     node_free(rig, &shared);
 }

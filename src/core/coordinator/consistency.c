@@ -58,7 +58,7 @@ static bool has_clients_quorums(const struct operation *operation) {
 }
 
 static const char *problem_of(const struct operation *operation) {
-    if (operation->context.size > 0 ||
+    if ((operation->context.size > 0 && operation->kind != OPERATION_READ) ||
         (operation->kind == OPERATION_PUT && (operation->flags & OPERATION_PLAIN) == 0)) {
         return "ERR a linearizable key has no siblings, so it takes no writes with a context; use SET, DEL or HSET, "
                "with WATCH or a script for a condition";

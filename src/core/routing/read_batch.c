@@ -13,6 +13,7 @@
 #include "replica/replica_answers.h"
 #include "replica/sync/missed_writes.h"
 #include "wire/operations/compare_message.h"
+#include "wire/operations/string_range.h"
 
 enum { DEADLINE_DIVISOR = 4 };
 
@@ -32,6 +33,9 @@ struct batched_read {
     uint32_t path;  /* its OPERATION_PATH_FLAGS */
     uint8_t needed; /* further confirmations; 0 once the read has left the batch */
     bool may_use_lease;
+    bool omits_string; /* this and the range matter only for a long string, which leaves the batch */
+    uint8_t range_bytes;
+    uint8_t range[STRING_RANGE_BYTES];
     replica_set asked;
     replica_set hedged; /* those of `asked` that were asked later */
     replica_set confirmed;
@@ -78,6 +82,8 @@ static void read_alone(struct shard *shard, struct batched_read *read, uint64_t 
         .flags = read->path,
         .key = blob_view(&read->key),
         .deadline_ms = left_ms,
+        .context = view_of(read->range, read->range_bytes),
+        .read.omits_string = read->omits_string,
     };
     load_ended(shard, read->key.size);
     shard->coordinator->read_batches.route_alone(shard, &operation, &read->origin, read->partition, false);
@@ -385,7 +391,8 @@ bool read_batches_take(struct shard *shard, const struct operation *operation, c
     const bool needs_leader = (operation->flags & ~(uint32_t)OPERATION_LINEARIZABLE) == OPERATION_NEEDS_LEADER;
     bool is_plain_read = operation->kind == OPERATION_READ && needs_leader && operation->value.size == 0 &&
                          operation->read_quorum == 0 && operation->primary_read_quorum == 0 && operation->client == 0 &&
-                         operation->event == KEY_EVENT_NONE && operation->first_try.ns == 0;
+                         operation->event == KEY_EVENT_NONE && operation->first_try.ns == 0 &&
+                         operation->context.size <= STRING_RANGE_BYTES;
     if (!is_plain_read || !batches->is_gathering || operation->key.size > READ_BATCH_KEY_BYTES_MAX ||
         (origin->kind != ORIGIN_CLIENT && origin->kind != ORIGIN_MESSAGE &&
          !origin_has(origin, REQUESTER_BATCHES_READS)) ||
@@ -409,7 +416,10 @@ bool read_batches_take(struct shard *shard, const struct operation *operation, c
         .path = operation->flags,
         .needed = (uint8_t)(quorum - 1),
         .may_use_lease = lease_may_serve(operation, keyspace),
+        .omits_string = operation->read.omits_string,
+        .range_bytes = (uint8_t)operation->context.size,
     };
+    view_store(read->range, operation->context);
     buffer_commit(&batches->gathered, sizeof(*read));
     load_began(shard, operation->key.size);
     return true;

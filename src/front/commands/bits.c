@@ -3,6 +3,7 @@
 #include "base/bits.h"
 #include "front/transactions/call_apply.h"
 #include "front/commands/commands.h"
+#include "front/commands/string_parts.h"
 #include "types/type_call.h"
 #include "wire/operations/edit.h"
 #include "wire/limit_errors.h"
@@ -30,11 +31,9 @@ static bool read_offset(struct call *call, struct view text, uint8_t scale, uint
 /* ---- GETBIT, SETBIT ---- */
 
 static void finish_getbit(struct answer *answer) {
-    const struct value *value;
-    if (answer_is_good(answer) && answer_string(answer, &value)) {
-        struct bit_field field = {.offset = answer->pending->option, .width = 1};
-        answer_count_hit(answer, value != NULL);
-        resp_write_integer(answer->reply, value == NULL ? 0 : bits_load(value->bytes, field));
+    struct string_part part;
+    if (string_part_of(answer, &part)) {
+        resp_write_integer(answer->reply, bits_load(part.bytes, (struct bit_field){.offset = part.option, .width = 1}));
     }
 }
 
@@ -43,8 +42,8 @@ static const struct pending_kind getbit_kind = {.finish = finish_getbit};
 void run_getbit(struct call *call) {
     uint64_t offset;
     if (read_offset(call, call->arguments[2], 1, &offset)) {
-        call_submit(call, &getbit_kind, (uint32_t)offset,
-                    &(struct operation){.kind = OPERATION_READ, .key = call->arguments[1]});
+        const int64_t byte = (int64_t)(offset / 8);
+        string_part_submit(call, &getbit_kind, offset % 8, (struct string_range){byte, byte});
     }
 }
 

@@ -3,6 +3,7 @@
 #include "front/transactions/atomic_writes.h"
 #include "front/commands/commands.h"
 #include "front/commands/comparisons.h"
+#include "front/commands/string_parts.h"
 #include "front/threads.h"
 #include "wire/operations/edit.h"
 #include "wire/limit_errors.h"
@@ -27,10 +28,9 @@ static void finish_value(struct answer *answer) {
 }
 
 static void finish_strlen(struct answer *answer) {
-    const struct value *value;
-    if (answer_is_good(answer) && answer_string(answer, &value)) {
-        answer_count_hit(answer, value != NULL);
-        resp_write_integer(answer->reply, value == NULL ? 0 : (int64_t)value->bytes.size);
+    struct string_part part;
+    if (string_part_of(answer, &part)) {
+        resp_write_integer(answer->reply, (int64_t)part.whole_size);
     }
 }
 
@@ -42,7 +42,8 @@ void run_get(struct call *call) {
 }
 
 void run_strlen(struct call *call) {
-    call_submit(call, &strlen_kind, 0, &(struct operation){.kind = OPERATION_READ, .key = call->arguments[1]});
+    call_submit(call, &strlen_kind, 0,
+                &(struct operation){.kind = OPERATION_READ, .key = call->arguments[1], .read.omits_string = true});
 }
 
 /* ---- SET and its kin ---- */
@@ -389,7 +390,7 @@ void run_setrange(struct call *call) {
     if (offset < 0) {
         call_error(call, VIEW("ERR offset is out of range"));
     } else if (operation.value.size == 0) { /* makes no key, and changes none */
-        call_submit(call, &strlen_kind, 0, &(struct operation){.kind = OPERATION_READ, .key = operation.key});
+        run_strlen(call);
     } else if (offset > LIMIT_VALUE_BYTES || (size_t)offset + operation.value.size > LIMIT_VALUE_BYTES) {
         refuse_of_string(call, TOO_LONG);
     } else {
@@ -398,43 +399,20 @@ void run_setrange(struct call *call) {
     }
 }
 
-struct range {
-    int64_t first;
-    int64_t last;
-};
-
-/* From the end where it is negative, both ends included. */
-static struct view range_of(struct view bytes, struct range range) {
-    int64_t size = (int64_t)bytes.size;
-    if (range.first < 0 && range.last < 0 && range.first > range.last) {
-        return (struct view){0};
-    }
-    int64_t first = range.first < 0 ? range.first + size : range.first;
-    int64_t last = range.last < 0 ? range.last + size : range.last;
-    first = first < 0 ? 0 : first;
-    last = last < 0 ? 0 : last >= size ? size - 1 : last;
-    return size == 0 || first > last ? (struct view){0} : view_slice(bytes, (size_t)first, (size_t)(last - first + 1));
-}
-
 static void finish_getrange(struct answer *answer) {
-    const struct value *value;
-    struct range range;
-    if (answer_is_good(answer) && answer_string(answer, &value)) {
-        memcpy(&range, answer->pending->extra.data, sizeof(range));
-        answer_count_hit(answer, value != NULL);
-        resp_write_bulk(answer->reply, value == NULL ? (struct view){0} : range_of(value->bytes, range));
+    struct string_part part;
+    if (string_part_of(answer, &part)) {
+        resp_write_bulk(answer->reply, part.bytes);
     }
 }
 
 static const struct pending_kind getrange_kind = {.finish = finish_getrange};
 
 void run_getrange(struct call *call) {
-    struct range range;
-    const struct operation operation = {.kind = OPERATION_READ, .key = call->arguments[1]};
-    if (!call_integer(call, 2, &range.first) || !call_integer(call, 3, &range.last)) {
-        return;
+    struct string_range range;
+    if (call_integer(call, 2, &range.first) && call_integer(call, 3, &range.last)) {
+        string_part_submit(call, &getrange_kind, 0, range);
     }
-    call_submit_with(call, &getrange_kind, view_of(&range, sizeof(range)), &operation);
 }
 
 /* ---- many keys ---- */

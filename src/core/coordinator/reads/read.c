@@ -25,6 +25,8 @@
 #include "replica/key_version.h"
 #include "replica/sync/missed_writes.h"
 #include "replica/unsynced_batches.h"
+#include "version/bit_history.h"
+#include "wire/operations/string_range.h"
 
 enum { OWN_OBJECT_BYTES_MAX = 1024, RECONNECT_POLL_MS = 20 };
 
@@ -275,19 +277,26 @@ static void finish_long_read(struct shard *shard, struct request *request, const
 }
 
 /* Siblings stay whole, because their bytes can decide which of them is shown. */
-static struct view without_string(struct shard *shard, struct view bytes) {
+static void cut_string(struct shard *shard, struct view range, struct result *result) {
     struct object object;
-    if (bytes.size <= OWN_OBJECT_BYTES_MAX || !object_decode(bytes, &shard->scratch, &object) ||
+    if (result->object.size <= OWN_OBJECT_BYTES_MAX || !object_decode(result->object, &shard->scratch, &object) ||
         object.collection != NULL || object.value_count != 1 || object.values[0].type != VALUE_STRING) {
-        return bytes;
+        return;
     }
-    struct value empty = object.values[0];
-    empty.format = VALUE_FORMAT;
-    empty.bytes = (struct view){0};
-    object.values = &empty;
+    ENSURE(result->context.size == 0);
+    struct value cut = object.values[0];
+    const struct view string = bit_history_strip(&cut);
+    cut.format = VALUE_FORMAT;
+    cut.bytes = string_range_select(range, string);
+    if (cut.bytes.size > string.size / 2) {
+        return; /* the copy would cost more than it saves */
+    }
+    object.values = &cut;
     buffer_clear(&shard->encoded);
     object_encode(&shard->encoded, &object);
-    return arena_copy(&shard->scratch, buffer_view(&shard->encoded));
+    result->object = arena_copy(&shard->scratch, buffer_view(&shard->encoded));
+    uint8_t *size = arena_take(&shard->scratch, VARINT_BYTES_MOST);
+    result->context = view_of(size, (size_t)(varint_store(size, string.size) - size));
 }
 
 static void answer_read(struct shard *shard, struct request *request, const struct copy *copy) {
@@ -301,7 +310,7 @@ static void answer_read(struct shard *shard, struct request *request, const stru
         return;
     }
     if (request->operation.kind == OPERATION_READ && request->operation.read.omits_string) {
-        result.object = without_string(shard, result.object);
+        cut_string(shard, request->operation.context, &result);
     }
     if (operation_is_watch(&request->operation) && replica_role(shard, request->partition) == ROLE_HOLDER) {
         result.absent_since = absences_watch(shard, request->partition, request->operation.key, &copy->object);
