@@ -75,10 +75,12 @@ def test_one_of_several_comparing_clients_wins(cluster):
 
 
 def test_a_full_keyspace_lets_a_lock_be_released(cluster):
+    """The refused value is a longer one, because SET IFEQ may renew a lock as long as its record does not grow."""
     with cluster.nodes[0].connect() as connection:
         expect(connection, [("set full:lock me", "OK"), ("gramme.keyspace set full: maxmemory 1", "OK")])
-        harness.wait_until(lambda: "is full" in alone(connection, "SET", "full:lock", "me", "IFEQ", "me"), "full")
-        expect(connection, [("delex full:lock ifeq me", 1), ("gramme.keyspace del full:", "OK")])
+        harness.wait_until(lambda: all(node.info()["gramme_cache_full"] == "1" for node in cluster.nodes), "it is full")
+        expect(connection, [(f"set full:lock {'other' * 20} ifeq me", "-BUSY the node is full"),
+                            ("delex full:lock ifeq me", 1), ("gramme.keyspace del full:", "OK")])
 
 
 def test_monitor_shows_exec_as_it_was_typed(cluster):
