@@ -60,9 +60,10 @@ static char *note_database_error(struct rocksdb_leaf *leaf, char *error) {
 /* ---- large values ---- */
 
 /* Running out of space inside RocksDB costs a restart, so the disk is tested first if it is nearly full, or if
- * these values may have caused the last restart. */
+ * these values may have caused the last restart. The free space is read again, because another program can fill the
+ * disk between two measurements. */
 static bool large_values_fit(struct rocksdb_leaf *leaf, const struct sorted_list *list) {
-    if (!rocksdb_leaf_is_full(leaf) && !list->is_recovered) {
+    if (!rocksdb_leaf_is_full(leaf) && !list->is_recovered && room_for_tables(leaf) > list->generation->capacity) {
         return true;
     }
     uint64_t bytes = 0;

@@ -250,6 +250,23 @@ static void deleted_large_values_give_their_blocks_back(void **state) {
     end();
 }
 
+/* No tick measures the disk, as when another program fills it between two ticks. */
+static void large_values_wait_for_space_that_has_just_gone(void **state) {
+    (void)state;
+    begin(MIB);
+    filled_store_write(&store, (struct key_series){0, 4, 1}, LARGE_VALUE_BYTES);
+    leave_free(2 * LARGE_VALUE_BYTES);
+    journal_end_volume(&store.leaf->journal);
+    for (int polls = 0; !atomic_load(&store.leaf->flush_lacks_room); polls++) {
+        assert_true(polls < 300);
+        room_pause();
+    }
+    assert_false(atomic_load(&store.leaf->must_reopen));
+    leave_free(16 * MIB);
+    filled_store_flush(&store);
+    end();
+}
+
 static bool collect(void) {
     struct store_files files;
     filled_store_flush(&store);
@@ -306,6 +323,7 @@ int main(void) {
         cmocka_unit_test(compactions_go_on_after_one_has_found_no_space),
         cmocka_unit_test(a_collection_fits_in_the_reported_reserve),
         cmocka_unit_test(deleted_large_values_give_their_blocks_back),
+        cmocka_unit_test(large_values_wait_for_space_that_has_just_gone),
         cmocka_unit_test(a_collection_waits_until_its_output_fits_in_the_quota),
         cmocka_unit_test(files_that_a_backup_shares_are_neither_copied_nor_hold_up_other_garbage),
     };
