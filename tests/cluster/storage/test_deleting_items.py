@@ -7,12 +7,15 @@ import errno
 import os
 import subprocess
 import sys
+import time
+from pathlib import Path
 
 from harness import Cluster, ReplyError, run_each, run_tests, skip, wait_until
 from support.dynamodb_client import Client, index, item
 
 DISK_MIB = 100
 COUNT = 400
+REST_SECONDS = 2.5  # a garbage collection begins after two quiet seconds
 INSIDE = "GRAMME_TEST_HAS_MOUNT_NAMESPACE"
 
 
@@ -38,6 +41,20 @@ def takes_writes(node):
             return False
 
 
+def await_rest(node):
+    """Waits until the store has flushed its full WAL segments, and has stopped creating tables. A running compaction
+    would use up the space that take_free_space() leaves, and a flush that finds none restarts the node."""
+    tables, since = set(), time.monotonic()
+
+    def rests():
+        nonlocal tables, since
+        found = set(Path(node.folder).glob("*/*.sst"))
+        if found != tables or len(list(Path(node.folder).glob("*/*.journal"))) > 1:
+            tables, since = found, time.monotonic()
+        return tables and time.monotonic() - since > REST_SECONDS
+    wait_until(rests, "the store is at rest")
+
+
 def take_free_space(node):
     """Another file leaves 4 MiB. Returns False if a compaction has taken some of the space first."""
     disk = os.statvfs(node.folder)
@@ -59,6 +76,7 @@ def fill(node, view):
     client.put_all("files", [item(id=i, owner=i, body=body) for i, body in enumerate(bodies)])
     client.UpdateTable(TableName="files", StreamSpecification={"StreamEnabled": True, "StreamViewType": view})
     client.await_active("files")
+    await_rest(node)
     wait_until(lambda: take_free_space(node) and not takes_writes(node), "the disk is full")
     return client
 
