@@ -291,15 +291,49 @@ static bool can_declare_dead(const struct survey *survey, struct member_index me
     return has_majority && rules_problem(shard, &(struct membership){.events = &event, .count = 1}) == NULL;
 }
 
-static void report_unreachable(struct survey *survey, struct member_index member) {
-    if (can_declare_dead(survey, member)) {
-        bool is_changing = ring_phase(survey->shard->ring) != RING_REST;
-        buffer_append_view(&survey->detail, is_changing ? VIEW("mark-down ") : VIEW("remove "));
-        buffer_append_view(&survey->detail, address_of(survey, member));
+/* Whether the member's region would have too few members for its replicas with only the running ones. */
+static bool needs_replacement(const struct survey *survey, struct member_index member) {
+    const struct region region = ring_region_of(survey->shard->ring, member);
+    return survey->running_in[region.value] < ring_region_configured_replicas(survey->shard->ring, region);
+}
+
+static void advise_command(struct survey *survey, struct view before, struct member_index member, struct view after) {
+    buffer_append_view(&survey->detail, before);
+    buffer_append_view(&survey->detail, address_of(survey, member));
+    buffer_append_view(&survey->detail, after);
+}
+
+static void advise_for_dead(struct survey *survey, struct member_index member) {
+    if (needs_replacement(survey, member)) {
+        advise_command(survey, VIEW("start a new node and run 'gramme cluster replace "), member, VIEW(" NEW --dead'"));
     } else {
-        buffer_append_view(&survey->detail, VIEW("remove-lost"));
+        advise_command(survey, VIEW("run 'gramme cluster remove "), member, VIEW("'"));
+    }
+}
+
+static void report_unreachable(struct survey *survey, struct member_index member) {
+    if (!can_declare_dead(survey, member)) {
+        buffer_append_view(&survey->detail, VIEW("run 'gramme cluster remove-lost'"));
+        buffer_append_view(&survey->detail, needs_replacement(survey, member) ? VIEW(" and add a new node") : VIEW(""));
+    } else if (ring_phase(survey->shard->ring) != RING_REST) {
+        advise_command(survey, VIEW("run 'gramme cluster mark-down "), member, VIEW("'"));
+    } else {
+        advise_for_dead(survey, member);
     }
     emit(survey, FINDING_UNREACHABLE, address_of(survey, member), VIEW(""));
+}
+
+static void report_absent(struct survey *survey, struct member_index member) {
+    const struct shard *shard = survey->shard;
+    if (ring_is_excused(shard->ring, member)) {
+        advise_for_dead(survey, member);
+        emit(survey, FINDING_DECLARED_DEAD, address_of(survey, member), VIEW(""));
+    } else if (peer_recent_refusal(shard, member) != REFUSAL_NONE) {
+        const bool is_older = peer_recent_refusal(shard, member) == REFUSAL_OLDER_RELEASE;
+        emit(survey, is_older ? FINDING_OLDER_RELEASE : FINDING_OTHER_SECRET, address_of(survey, member), VIEW(""));
+    } else if (!is_unreachable_region(survey, ring_region_of(shard->ring, member))) {
+        report_unreachable(survey, member);
+    }
 }
 
 /* Every link of a stopped or slow node looks bad, and listing them would hide the cause. */
@@ -377,22 +411,18 @@ void findings_each(const struct shard *shard, void (*visit)(void *context, const
     for (struct region region = {0}; region.value < ring_region_count(shard->ring); region.value++) {
         survey.regions[region.value] = region_members_of(shard, region);
     }
+    for (size_t nth = 0; nth < ring_present_count(shard->ring); nth++) {
+        if (!member_set_has(&survey.running, ring_nth_by_id(shard->ring, nth))) {
+            report_absent(&survey, ring_nth_by_id(shard->ring, nth));
+        }
+    }
+    check_regions(&survey);
     check_majorities(&survey, check_quorums(&survey));
     check_switch(&survey);
-    check_regions(&survey);
     check_required_regions(&survey);
     for (size_t nth = 0; nth < ring_present_count(shard->ring); nth++) {
-        struct member_index member = ring_nth_by_id(shard->ring, nth);
-        if (ring_is_excused(shard->ring, member)) {
-            emit(&survey, FINDING_DECLARED_DEAD, address_of(&survey, member), VIEW(""));
-        } else if (member_set_has(&survey.running, member)) {
-            report_running(&survey, member);
-        } else if (peer_recent_refusal(shard, member) != REFUSAL_NONE) {
-            const bool is_older = peer_recent_refusal(shard, member) == REFUSAL_OLDER_RELEASE;
-            emit(&survey, is_older ? FINDING_OLDER_RELEASE : FINDING_OTHER_SECRET, address_of(&survey, member),
-                 VIEW(""));
-        } else if (!is_unreachable_region(&survey, ring_region_of(shard->ring, member))) {
-            report_unreachable(&survey, member);
+        if (member_set_has(&survey.running, ring_nth_by_id(shard->ring, nth))) {
+            report_running(&survey, ring_nth_by_id(shard->ring, nth));
         }
     }
     check_placement(&survey);

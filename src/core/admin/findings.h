@@ -10,7 +10,8 @@
 
 struct shard;
 
-/* First shard only. Each finding is valid during the call of `visit`. */
+/* First shard only. Each finding is valid during the call of `visit`. Absent members come first, because they are the
+ * usual cause of the other findings. */
 void findings_each(const struct shard *shard, void (*visit)(void *context, const struct finding *finding),
                    void *context);
 
