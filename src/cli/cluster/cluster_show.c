@@ -1,3 +1,4 @@
+#include "base/numbers.h"
 #include "cli/cluster/cluster_call.h"
 #include "cli/cluster/findings.h"
 #include "cli/information.h"
@@ -100,35 +101,131 @@ static void print_head(const struct cluster_state *state) {
 }
 
 static const char *reachability(const json_t *member) {
-    if (!cluster_is(member, "reachable")) {
-        return "no";
+    if (member_is_dead(member)) {
+        return "declared dead";
     }
-    return cluster_text(member, "relayed-by")[0] != '\0' ? "relayed" : "yes";
+    if (!cluster_is(member, "reachable")) {
+        return "unreachable";
+    }
+    if (strcmp(cluster_text(member, "verdict"), "alive") != 0) {
+        return "suspect";
+    }
+    return cluster_text(member, "relayed-by")[0] != '\0' ? "relayed" : "reachable";
 }
 
-/* `region` is empty in a cluster without regions. */
-static void print_members(const struct cluster_state *state, const char *region) {
-    int width = 11;
-    FOR_EACH(member, cluster_list(state, "members")) {
-        int length = (int)strlen(cluster_text(member, "zone"));
-        width = length > width ? length : width;
+enum column {
+    COLUMN_ID,
+    COLUMN_ADDRESS,
+    COLUMN_STATUS,
+    COLUMN_LAST_SEEN,
+    COLUMN_ZONE,
+    COLUMN_WEIGHT,
+    COLUMN_PARTITIONS,
+    COLUMN_TO_COPY,
+    COLUMN_TO_HAND_OFF,
+    COLUMN_DISK,
+    COLUMN_VERSION,
+    COLUMN_COUNT,
+};
+
+static const struct {
+    const char *title;
+    bool is_number;
+} columns[COLUMN_COUNT] = {
+    [COLUMN_ID] = {"id", false},
+    [COLUMN_ADDRESS] = {"address", false},
+    [COLUMN_STATUS] = {"status", false},
+    [COLUMN_LAST_SEEN] = {"last seen", false},
+    [COLUMN_ZONE] = {"zone", false},
+    [COLUMN_WEIGHT] = {"weight", true},
+    [COLUMN_PARTITIONS] = {"partitions", true},
+    [COLUMN_TO_COPY] = {"to copy", true},
+    [COLUMN_TO_HAND_OFF] = {"to hand off", true},
+    [COLUMN_DISK] = {"disk used", true},
+    [COLUMN_VERSION] = {"version", false},
+};
+
+static json_t *cell_of_count(const json_t *member, const char *name, const char *unit) {
+    const unsigned long long count = cluster_number(member, name);
+    return count == 0 ? json_string("") : json_sprintf("%llu%s", count, unit);
+}
+
+static json_t *cell_of_silence(const json_t *member) {
+    const json_int_t heard_ms = json_integer_value(json_object_get(member, "heard-ms"));
+    return member_is_unreachable(member) && heard_ms > 0 ? json_sprintf("%s ago", units_of_ms((uint64_t)heard_ms).text)
+                                                         : json_string("");
+}
+
+/* Returns a new array with a string for each column, which is empty if there is nothing to show. */
+static json_t *row_of(const json_t *member) {
+    const char *state = cluster_text(member, "state");
+    const bool is_moving = strcmp(state, "member") != 0 && !member_is_dead(member);
+    json_t *const cells[COLUMN_COUNT] = {
+        [COLUMN_ID] = json_sprintf("%.*s", SHORT_ID, cluster_text(member, "id")),
+        [COLUMN_ADDRESS] = json_string(cluster_text(member, "client")),
+        [COLUMN_STATUS] = json_sprintf("%s%s%s", reachability(member), is_moving ? ", " : "", is_moving ? state : ""),
+        [COLUMN_LAST_SEEN] = cell_of_silence(member),
+        [COLUMN_ZONE] = json_string(cluster_text(member, "zone")),
+        [COLUMN_WEIGHT] = cell_of_count(member, "weight", ""),
+        [COLUMN_PARTITIONS] = json_sprintf("%llu", (unsigned long long)cluster_number(member, "replicas")),
+        [COLUMN_TO_COPY] = cell_of_count(member, "to-fill", ""),
+        [COLUMN_TO_HAND_OFF] = cell_of_count(member, "former", ""),
+        [COLUMN_DISK] = cluster_is(member, "reachable") ? cell_of_count(member, "disk-percent", "%") : json_string(""),
+        [COLUMN_VERSION] = json_string(cluster_text(member, "version")),
+    };
+    json_t *row = json_array();
+    for (size_t column = 0; column < COLUMN_COUNT; column++) {
+        json_array_append_new(row, cells[column] != NULL ? cells[column] : json_string(""));
     }
-    printf("%-10s%-23s%-*s %6s  %-8s%-9s%-9s%6s%9s%9s%9s%9s  %s\n", "member", "address", width, "zone", "weight",
-           "state", "verdict", "reachable", "first", "replicas", "drained", "incoming", "outgoing", "version");
-    FOR_EACH(member, cluster_list(state, "members")) {
-        if (strcmp(cluster_text(member, "region"), region) != 0) {
-            continue;
+    return row;
+}
+
+static const char *cell_text(const json_t *row, size_t column) {
+    return row == NULL ? columns[column].title : json_string_value(json_array_get(row, column));
+}
+
+/* NULL stands for the row of titles. A column of width 0 is left out. */
+static void print_row(const json_t *row, const int widths[COLUMN_COUNT]) {
+    for (size_t column = 0; column < COLUMN_COUNT; column++) {
+        const char *text = cell_text(row, column)[0] != '\0' ? cell_text(row, column) : "-";
+        if (column == COLUMN_COUNT - 1) {
+            printf("%s\n", text);
+        } else if (widths[column] > 0) {
+            printf("%*s  ", columns[column].is_number ? widths[column] : -widths[column], text);
         }
-        printf("%-10.*s%-23s%-*s %6llu  %-8s%-9s%-9s%6llu%9llu%9llu%9llu%9llu  %s\n", SHORT_ID,
-               cluster_text(member, "id"), cluster_text(member, "client"), width, cluster_text(member, "zone"),
-               (unsigned long long)cluster_number(member, "weight"), cluster_text(member, "state"),
-               cluster_text(member, "verdict"), reachability(member),
-               (unsigned long long)cluster_number(member, "first-owned"),
-               (unsigned long long)cluster_number(member, "replicas"),
-               (unsigned long long)cluster_number(member, "drained"),
-               (unsigned long long)cluster_number(member, "to-fill"),
-               (unsigned long long)cluster_number(member, "former"), cluster_text(member, "version"));
     }
+}
+
+static void insert_by_address(json_t *rows, json_t *row) {
+    size_t at = json_array_size(rows);
+    while (at > 0 &&
+           strverscmp(cell_text(json_array_get(rows, at - 1), COLUMN_ADDRESS), cell_text(row, COLUMN_ADDRESS)) > 0) {
+        at--;
+    }
+    json_array_insert_new(rows, at, row);
+}
+
+/* `region` is empty in a cluster without regions. A column that is empty for all members is left out. */
+static void print_members(const struct cluster_state *state, const char *region) {
+    json_t *rows = json_array();
+    int widths[COLUMN_COUNT] = {0};
+    FOR_EACH(member, cluster_list(state, "members")) {
+        if (strcmp(cluster_text(member, "region"), region) == 0) {
+            insert_by_address(rows, row_of(member));
+        }
+    }
+    FOR_EACH(row, rows) {
+        for (size_t column = 0; column < COLUMN_COUNT; column++) {
+            const size_t length = strlen(cell_text(row, column));
+            const int width = length == 0 ? 0 : (int)max_u64(length, strlen(columns[column].title));
+            widths[column] = width > widths[column] ? width : widths[column];
+        }
+    }
+    print_row(NULL, widths);
+    FOR_EACH(row, rows) {
+        print_row(row, widths);
+    }
+    json_decref(rows);
 }
 
 static struct unit_text units_of_us(uint64_t us) {
@@ -216,8 +313,10 @@ static void print_prepared(const struct cluster_state *state) {
         }
     }
     print_cluster_version(state);
-    printf("local health of the queried node: %llu (0 is best, 8 is worst)\n",
-           (unsigned long long)cluster_number(state->status, health_name));
+    if (cluster_number(state->status, health_name) > 0) {
+        printf("local health of the queried node: %llu (0 is best, 8 is worst)\n",
+               (unsigned long long)cluster_number(state->status, health_name));
+    }
 }
 
 static bool all_are_alive(const struct cluster_state *state) {
