@@ -1,9 +1,11 @@
-/* Counts the keys that a shard coordinates, without a scan. */
-#include "core/api.h"
+/* Counts a shard's keys without a scan. */
+#include "core/key_counts.h"
 
+#include "core/api.h"
 #include "eviction/eviction.h"
 #include "links/lane.h"
 #include "replica/due.h"
+#include "replica/replica.h"
 #include "replica/sync/trees.h"
 #include "shared/hash_tree.h"
 #include "shared/shard_state.h"
@@ -38,4 +40,22 @@ void core_count_keys(const struct shard *shard, struct key_counts *ret_counts) {
             add_counts(ret_counts, shard, partition);
         }
     }
+}
+
+struct held_keys held_keys_count(const struct shard *shard) {
+    const struct keyspace *standard = &shard->options.keyspaces->keyspaces[0];
+    struct key_counts counts = {0};
+    struct held_keys held = {0};
+    for (uint32_t index = 0; index < ring_partition_count(shard->ring); index++) {
+        const struct partition partition = {(uint16_t)index};
+        if (replica_role(shard, partition) == ROLE_HOLDER && trees_known(shard, partition) != NULL &&
+            replica_is_informed(shard, standard, partition)) {
+            add_counts(&counts, shard, partition);
+            held.partitions++;
+        }
+    }
+    for (size_t database = 0; database < DATABASE_COUNT; database++) {
+        held.keys += counts.keys[database];
+    }
+    return held;
 }

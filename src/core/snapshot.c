@@ -1,6 +1,7 @@
 #include "core/snapshot.h"
 
 #include "base/codec.h"
+#include "core/key_counts.h"
 #include "links/addresses.h"
 #include "links/detection.h"
 #include "admin/findings.h"
@@ -19,6 +20,12 @@ static void tell_uninformed(const struct shard *shard, struct buffer *text) {
             write_u16(text, partition.value);
         }
     }
+}
+
+static void write_held_keys(const struct shard *shard, struct buffer *text) {
+    const struct held_keys held = held_keys_count(shard);
+    write_u64(text, held.keys);
+    write_u64(text, held.partitions);
 }
 
 static uint64_t ms_ago(const struct shard *shard, struct instant then) {
@@ -64,12 +71,13 @@ static void write_regions(const struct shard *shard, struct buffer *text) {
 
 void shard_tell_snapshot(struct shard *shard, struct view figures, struct view slow, struct buffer *text) {
     static void (*const parts[])(const struct shard *shard, struct buffer *text) = {
-        hint_count_tell, tell_uninformed, tell_verdicts, members_describe, write_findings, write_regions};
+        hint_count_tell,  tell_uninformed, write_held_keys, tell_verdicts,
+        members_describe, write_findings,  write_regions};
     struct buffer part = {0};
     write_sized(text, figures);
     write_sized(text, slow);
     for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++) {
-        bool is_told = shard_is_first(shard) || i < 2;
+        bool is_told = shard_is_first(shard) || i < 3;
         buffer_clear(&part);
         if (is_told) {
             parts[i](shard, &part);
@@ -86,13 +94,24 @@ void shard_tell_snapshot(struct shard *shard, struct view figures, struct view s
 
 bool snapshot_read(struct view text, struct snapshot *ret_snapshot) {
     struct reader reader = reader_of(text);
-    struct view *const parts[] = {&ret_snapshot->figures,    &ret_snapshot->slow,     &ret_snapshot->hints,
-                                  &ret_snapshot->uninformed, &ret_snapshot->verdicts, &ret_snapshot->members,
-                                  &ret_snapshot->findings,   &ret_snapshot->regions,  &ret_snapshot->keyspaces};
+    struct view *const parts[] = {&ret_snapshot->figures,    &ret_snapshot->slow,      &ret_snapshot->hints,
+                                  &ret_snapshot->uninformed, &ret_snapshot->held_keys, &ret_snapshot->verdicts,
+                                  &ret_snapshot->members,    &ret_snapshot->findings,  &ret_snapshot->regions,
+                                  &ret_snapshot->keyspaces};
     for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++) {
         *parts[i] = read_sized(&reader);
     }
     return reader_finished(&reader);
+}
+
+bool snapshot_next_finding(struct reader *findings, struct finding *ret_finding) {
+    if (reader_left(findings) == 0) {
+        return false;
+    }
+    *ret_finding = (struct finding){.kind = read_u8(findings)};
+    ret_finding->member = read_sized(findings);
+    ret_finding->peer = read_sized(findings);
+    return !findings->failed;
 }
 
 bool snapshot_next_verdict(struct view *verdicts, struct snapshot_verdict *ret_verdict) {

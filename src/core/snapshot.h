@@ -6,6 +6,7 @@
 #include "base/buffer.h"
 #include "base/identity.h"
 #include "members/region_reports.h"
+#include "wire/health/finding.h"
 
 /* Parts of what was told; those from `verdicts` on of the first shard alone. */
 struct snapshot {
@@ -13,9 +14,10 @@ struct snapshot {
     struct view slow;       /* entries of the slow log (front/monitoring/latency.h) */
     struct view hints;      /* { id of a member, u64 hints that may be for it } */
     struct view uninformed; /* u16 partitions that this shard holds and may lack data of */
+    struct view held_keys;  /* u64 keys, u64 partitions (core/key_counts.h) */
     struct view verdicts;   /* for snapshot_next_verdict() */
     struct view members;    /* JSON, as GRAMME.MEMBERS answers */
-    struct view findings;   /* { u8 kind, sized member, sized peer } (wire/health/finding.h) */
+    struct view findings;   /* for snapshot_next_finding() */
     struct view regions;    /* { struct snapshot_region }, one for each other region */
     struct view keyspaces;  /* keyspace_table_encode() */
 };
@@ -23,6 +25,8 @@ struct snapshot {
 /* The first two parts come from the front end. */
 void shard_tell_snapshot(struct shard *shard, struct view figures, struct view slow, struct buffer *text);
 bool snapshot_read(struct view text, struct snapshot *ret_snapshot);
+/* The finding has no detail. */
+bool snapshot_next_finding(struct reader *findings, struct finding *ret_finding);
 
 struct snapshot_region {
     struct region_link link; /* from this node's region */

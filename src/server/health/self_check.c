@@ -15,6 +15,7 @@
 #include "server/config/settings.h"
 #include "server/health/config_watch.h"
 #include "server/health/disk_use.h"
+#include "server/health/onsets.h"
 #include "core/trends.h"
 #include "server/loop.h"
 #include "server/node_leaf.h"
@@ -56,6 +57,7 @@ struct self_check {
     pthread_mutex_t mutex; /* guards the results of the last poll */
     struct health_report polled;
     struct disk_use disk;
+    struct onsets onsets; /* only the first loop changes them */
 };
 
 static_assert(FINDING_KIND_COUNT <= 64, "logged_kinds has a bit for each kind");
@@ -82,6 +84,7 @@ void self_check_free(struct self_check *check) {
         for (size_t index = 0; index < LIMIT_SHARDS; index++) {
             buffer_release(&check->shards[index].usage);
         }
+        onsets_release(&check->onsets);
         config_watch_free(check->config);
         pthread_mutex_destroy(&check->mutex);
         heap_give(check);
@@ -137,6 +140,21 @@ void self_check_list(struct self_check *check, bool has_snapshots, const struct 
 
 uint8_t self_check_stop_obstacle(const struct self_check *check) {
     return atomic_load(&check->stop_obstacle);
+}
+
+uint64_t self_check_finding_age_ms(struct self_check *check, const struct finding *finding) {
+    pthread_mutex_lock(&check->mutex);
+    const uint64_t age_ms = onsets_age_ms(&check->onsets, finding, (uint64_t)clock_now_ms());
+    pthread_mutex_unlock(&check->mutex);
+    return age_ms;
+}
+
+static void publish_onsets(struct self_check *check, const struct loop *loop, uint64_t now_ms) {
+    struct onsets onsets = onsets_observe(&check->onsets, loop->shard, now_ms);
+    pthread_mutex_lock(&check->mutex);
+    buffer_swap(&check->onsets.items, &onsets.items);
+    pthread_mutex_unlock(&check->mutex);
+    onsets_release(&onsets);
 }
 
 static void publish_usage(struct self_check *check, struct loop *loop) {
@@ -258,6 +276,7 @@ void self_check_tick(struct self_check *check, struct loop *loop) {
     uint64_t now_ms = (uint64_t)clock_now_ms();
     if (loop->index == 0 && now_ms >= check->trends.previous.at_ms + CHECK_MS) {
         make_report(check, loop, now_ms);
+        publish_onsets(check, loop, now_ms);
     }
     if (loop->index == 0) {
         atomic_store(&check->stop_obstacle, stop_check(loop->shard).ailments);

@@ -5,6 +5,7 @@
 
 #include "base/figure.h"
 
+struct finding;
 struct loop;
 struct node;
 struct self_check;
@@ -20,6 +21,8 @@ void self_check_poll(struct self_check *check);
 void self_check_tick(struct self_check *check, struct loop *loop);
 /* The ailments (admin/ailments.h) of a replica that make it unsafe to stop this node, or 0. Any thread may call it. */
 uint8_t self_check_stop_obstacle(const struct self_check *check);
+/* How long this node has seen the finding (server/health/onsets.h). Any thread may call it. */
+uint64_t self_check_finding_age_ms(struct self_check *check, const struct finding *finding);
 /* Lists the use of the disk. Any thread may call it. */
 void self_check_list(struct self_check *check, bool has_snapshots, const struct figure_list *list);
 

@@ -239,16 +239,13 @@ static void write_findings(struct buffer *text, const struct overview *overview)
     struct reader findings = reader_of(overview->of[0].findings);
     family(text, "gramme_finding", EXPOSITION_GAUGE,
            "1 for each finding that 'gramme cluster status' shows at this node");
-    while (reader_left(&findings) > 0) {
-        enum finding_kind kind = read_u8(&findings);
-        struct view member = read_sized(&findings);
-        struct view peer = read_sized(&findings);
+    for (struct finding found; snapshot_next_finding(&findings, &found);) {
         struct exposition_sample finding = {
             .name = VIEW("gramme_finding"),
-            .labels = {{VIEW("name"), view_of_string(finding_name(kind))},
-                       {VIEW("severity"), view_of_string(severity_name(finding_severity(kind)))},
-                       {VIEW("member"), member},
-                       {VIEW("peer"), peer}},
+            .labels = {{VIEW("name"), view_of_string(finding_name(found.kind))},
+                       {VIEW("severity"), view_of_string(severity_name(finding_severity(found.kind)))},
+                       {VIEW("member"), found.member},
+                       {VIEW("peer"), found.peer}},
             .value = 1,
         };
         exposition_sample(text, &finding);

@@ -3,6 +3,7 @@
 #include "base/codec.h"
 #include "http/json.h"
 #include "ring/keyspace_name.h"
+#include "server/health/self_check.h"
 #include "server/information.h"
 #include "server/monitor/load.h"
 #include "server/monitor/replicas.h"
@@ -107,6 +108,7 @@ static void write_table_requests(struct json *json, const struct table_metrics *
         json_text(json, VIEW("table"), series->table);
         json_text(json, VIEW("operation"), view_of_string(series->operation));
         write_calls(json, &series->times, series->times.calls - series->ends[CALL_SUCCEEDED]);
+        json_number(json, VIEW("failed_conditions"), series->ends[CALL_CONDITION_FAILED]);
         json_end(json, '}');
     }
     json_end(json, ']');
@@ -119,6 +121,7 @@ static void write_commands(struct json *json, const struct figures *figures) {
         json_begin(json, JSON_NO_NAME, '{');
         json_text(json, VIEW("name"), command->name);
         write_calls(json, command, command->failed + command->rejected);
+        json_number(json, VIEW("rejected"), command->rejected);
         json_end(json, '}');
     }
     json_end(json, ']');
@@ -152,9 +155,29 @@ static void write_keyspaces(struct json *json, const struct overview *overview) 
         }
     }
     json_end(json, ']');
-    json_begin(json, VIEW("databases"), '[');
-    for (size_t database = 0; database < DATABASE_COUNT; database++) {
-        json_number(json, JSON_NO_NAME, overview->figures.keys.keys[database]);
+}
+
+static void write_held_keys(struct json *json, const struct overview *overview) {
+    uint64_t keys = 0;
+    uint64_t partitions = 0;
+    for (uint32_t shard = 0; shard < overview->shard_count; shard++) {
+        struct reader reader = reader_of(overview->of[shard].held_keys);
+        keys += read_u64(&reader);
+        partitions += read_u64(&reader);
+    }
+    json_begin(json, VIEW("held"), '{');
+    json_number(json, VIEW("keys"), keys);
+    json_number(json, VIEW("partitions"), partitions);
+    json_end(json, '}');
+}
+
+/* In the order of the findings in `cluster`. */
+static void write_finding_ages(struct json *json, const struct node *node, const struct overview *overview) {
+    struct reader findings = reader_of(overview->of[0].findings);
+    struct finding finding;
+    json_begin(json, VIEW("finding_ages_ms"), '[');
+    while (snapshot_next_finding(&findings, &finding)) {
+        json_number(json, JSON_NO_NAME, self_check_finding_age_ms(node->self_check, &finding));
     }
     json_end(json, ']');
 }
@@ -238,6 +261,8 @@ void state_write(const struct node *node, const struct overview *overview, enum 
         json_number(&json, VIEW("ring"), ring_version(overview->ring));
         write_figures(&json, node, overview);
         json_as_is(&json, VIEW("cluster"), overview->of[0].members);
+        write_finding_ages(&json, node, overview);
+        write_held_keys(&json, overview);
         write_verdicts(&json, overview);
         write_hints(&json, overview);
         write_uninformed(&json, overview);
