@@ -12,6 +12,7 @@ from selenium import webdriver  # noqa: E402
 from selenium.webdriver.chrome.service import Service  # noqa: E402
 
 DESKTOP = (1440, 900)
+LAPTOP = (1366, 650)  # what a browser's bars leave of 768 pixels
 PHONE = (360, 780)
 
 
@@ -44,6 +45,11 @@ class Browser:
 
     def texts(self, selector):
         return self.run("return [...document.querySelectorAll(arguments[0])].map((found) => found.textContent)", selector)
+
+    def out_of_sight(self, selector):
+        """The text of each match that is hidden, or needs scrolling."""
+        return self.run("return [...document.querySelectorAll(arguments[0])].filter((found) => !found.checkVisibility() ||"
+                        "found.getBoundingClientRect().bottom > innerHeight).map((found) => found.textContent)", selector)
 
     def complaints(self):
         return [json.dumps(entry) for entry in self.driver.get_log("browser")]

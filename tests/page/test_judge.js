@@ -1,8 +1,8 @@
 // What the page says first, and the numbers that it makes of what a node counts.
 
 import assert from 'node:assert/strict';
-import {duration, judge, memberState} from '../../src/server/monitor/page/judge.js';
-import {History, percentile} from '../../src/server/monitor/page/history.js';
+import {clusterKeys, duration, judge, memberState} from '../../src/server/monitor/page/judge.js';
+import {History, allRequests, percentile} from '../../src/server/monitor/page/history.js';
 import {copiesOf, marksOf} from '../../src/server/monitor/page/ring.js';
 import {spaceObstacles} from '../../src/server/monitor/page/space.js';
 
@@ -10,8 +10,13 @@ import {spaceObstacles} from '../../src/server/monitor/page/space.js';
  * @param {string} name
  * @param {string} severity
  */
-function finding(name, severity, text = name) {
-    return {name, severity, member: '', peer: '', text};
+function finding(name, severity, member = '', words = `has ${name}: mend it`) {
+    return {name, severity, member, peer: '', text: `${member || 'the cluster'} ${words}`};
+}
+
+/** @param {{name: string}[]} entries */
+function names(entries) {
+    return entries.map(({name}) => name);
 }
 
 /**
@@ -24,21 +29,22 @@ function clusterOf(count, missing = []) {
         zone: 'a', weight: 1, state: 'member', reachable: !missing.includes(index), replicas: 1, former: 0,
         troubles: /** @type {string[]} */ ([]), 'to-fill': 0, 'first-owned': 1}));
     return {
-        node: {id: 'm0', address: members[0].client, version: '1', uptime_ms: 1, phase: 'running', silent_shards: 0},
+        node: {id: 'm0', address: members[0].client, version: '1', uptime_ms: 60000, phase: 'running', silent_shards: 0},
         ring: 1,
         figures: {},
         cluster: {phase: 'rest', settled: true, partitions: 16, replicas: 3, self: 'm0', members,
-            findings: missing.map((index) => finding('unreachable', 'warning', `${members[index].client} is unreachable`))},
+            findings: missing.map((index) => finding('unreachable', 'warning', members[index].client, 'is unreachable: start it'))},
         verdicts: members.map(({id}, index) => ({id, verdict: missing.includes(index) ? 'dead' : 'alive', since_ms: 9000,
             heard_ms: missing.includes(index) ? 9000 : 10, protocol: 1})),
         hints: /** @type {{for: string, count: number}[]} */ ([]), uninformed: [], commands: [], errors: {}, keyspaces: [],
-        databases: [],
+        finding_ages_ms: /** @type {number[]} */ ([]),
     };
 }
 
 const tests = {
     'all is well'() {
-        assert.deepEqual(judge(clusterOf(3), 0), {tone: 'well', sentence: 'Clients are served.', advice: []});
+        assert.deepEqual(judge(clusterOf(3), 0), {tone: 'well', sentence: 'Clients are served.', advice: [], effects: [],
+            others: [], showsOthers: true});
     },
     'each obstacle to freeing space is named'() {
         assert.deepEqual(spaceObstacles(clusterOf(3)), []);
@@ -48,26 +54,48 @@ const tests = {
     },
     'degraded is not down'() {
         const state = clusterOf(3, [2]);
-        const {tone, sentence, advice} = judge(state, 0);
-        assert.equal(tone, 'degraded');
-        assert.equal(sentence, 'Clients are served; one of 3 members is unreachable.');
-        assert.deepEqual(advice, ['10.0.0.3:7001 is unreachable.']);
+        const {tone, sentence, service, advice, cause} = judge(state, 0);
+        assert.deepEqual([tone, sentence, service], ['degraded', '10.0.0.3:7001 is unreachable.', 'Clients are served.']);
+        assert.deepEqual([advice, cause.name, cause.ageMs, cause.isFromStart], [['Start it.'], 'unreachable', 9000, false]);
         assert.equal(memberState(state, state.cluster.members[2]).word, 'unreachable');
     },
     'too few are left'() {
         const state = clusterOf(3, [1, 2]);
-        state.cluster.findings.push(finding('no-write-quorum', 'critical'));
-        assert.equal(judge(state, 0).sentence, 'Clients can read, but not write.');
-        state.cluster.findings.push(finding('no-read-quorum', 'critical'));
-        assert.deepEqual([judge(state, 0).tone, judge(state, 0).sentence], ['down', 'Clients are not served.']);
+        state.cluster.findings.unshift(finding('no-write-quorum', 'critical'));
+        assert.equal(judge(state, 0).service, 'Clients can read, but not write.');
+        state.cluster.findings.unshift(finding('no-read-quorum', 'critical'));
+        const {tone, sentence, service, advice, effects, others} = judge(state, 0);
+        assert.deepEqual([tone, service], ['down', 'Clients are not served.']);
+        assert.deepEqual([sentence, advice], ['10.0.0.2:7001 and 10.0.0.3:7001 are unreachable.', ['Start them.']]);
+        assert.deepEqual([names(effects), others], [['no-read-quorum', 'no-write-quorum'], []]);
+        assert.equal(judge(clusterOf(9, [1, 2, 3, 4]), 0).sentence, '4 of the 9 members are unreachable.');
     },
     'the worst finding sets the tone and comes first'() {
         const state = clusterOf(3);
         for (const [severity, tone] of [['note', 'well'], ['warning', 'degraded'], ['critical', 'down']]) {
-            state.cluster.findings.push(finding('any', severity, `a ${severity}`));
+            state.cluster.findings.push(finding(severity, severity));
             assert.equal(judge(state, 0).tone, tone);
         }
-        assert.deepEqual(judge(state, 0).advice, ['a critical.', 'a warning.', 'Note: a note.']);
+        const {sentence, others, showsOthers} = judge(state, 0);
+        assert.deepEqual([sentence, names(others), showsOthers], ['The cluster has critical.', ['warning', 'note'], false]);
+    },
+    'a cause leads the findings that it explains, and hides no other critical one'() {
+        const state = clusterOf(3);
+        state.cluster.findings.push(finding('backup-overdue', 'warning'), finding('requests-failing', 'critical', 'a'),
+            finding('storage-full', 'warning', 'c'), finding('storage-full', 'warning', 'b'), finding('data-lost', 'critical'));
+        state.finding_ages_ms = [0, 0, 5000, state.node.uptime_ms - 1000, 0];
+        const {sentence, advice, cause, effects, others, showsOthers} = judge(state, 0);
+        assert.deepEqual([sentence, advice, cause.isFromStart], ['Each of b and c has storage-full.', ['For each: mend it.'], true]);
+        assert.deepEqual([names(effects), names(others), showsOthers], [['requests-failing'], ['data-lost', 'backup-overdue'], true]);
+    },
+    'a node that lacks some partitions estimates the keys'() {
+        const keys = (/** @type {number} */ partitions) => clusterKeys({...clusterOf(5), held: {keys: 12345, partitions}});
+        assert.deepEqual([16, 8, 0].map(keys), ['12,345', 'about 24,700', 'unknown']);
+    },
+    'the errors of both APIs count, but not failed conditions'() {
+        const {commands} = allRequests({...clusterOf(1), commands: [{name: 'get', calls: 6, failed: 5, rejected: 4, buckets: []}],
+            table_requests: [{table: 't', operation: 'PutItem', calls: 10, failed: 3, failed_conditions: 2, buckets: []}]});
+        assert.deepEqual(commands.map(({calls, failed}) => [calls, failed]), [[10, 5], [10, 1]]);
     },
     'who does not answer is not said to be down'() {
         const {tone, sentence, advice} = judge(clusterOf(3), 5000);

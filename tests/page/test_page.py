@@ -1,42 +1,66 @@
 #!/usr/bin/python3
 """The page of a node, as a browser shows it."""
 
+import contextlib
+import re
 import sys
 
-from browser import PHONE, browser
-from harness import Cluster, run_tests, wait_until
+from browser import LAPTOP, PHONE, browser
+from harness import Cluster, ReplyError, run_tests, wait_until
 from support.manual import user_command
+from support.members import address
 from support.regions import RegionCluster, ask
 from dynamodb.test_dynamodb_data import create, index, item, put, strings
 
 SETTINGS = {"storage": "memory", "partitions": 64}
 
 
+def assert_first_screen_has_all(page):
+    for size in (PHONE, LAPTOP):
+        page.look(size)
+        assert page.out_of_sight("h1, #advice p, #members li, #latency, #error-rate, #cluster-facts div") == [], size
+
+
 def test_members_and_one_that_dies():
-    with Cluster(3, settings=SETTINGS) as cluster, browser() as page:
-        page.open(cluster.nodes[0])
+    with Cluster(3, settings={**SETTINGS, "shards": 2}) as cluster, browser() as page:
+        first, second, third = cluster.nodes
+        for number in range(100):
+            first.ask("SET", f"key:{number}", "v")
+        page.open(first)
         wait_until(lambda: page.text("h1") == "Clients are served.", "it says that clients are served")
-        names = {f"{node.host}:{node.port}" for node in cluster.nodes}
-        assert set(page.texts("#members .name")) == names
+        assert set(page.texts("#members .name")) == {address(node) for node in cluster.nodes}
         assert page.texts("#members .state").count("reachable") == 2
         assert page.text("#copies") == "100 %"
-        assert page.texts("#members .version") == [f"version {cluster.nodes[0].info()['gramme_version']}"] * 3
+        assert page.texts("#members .version") == [f"version {first.info()['gramme_version']}"] * 3
+        wait_until(lambda: page.texts("#cluster-facts dd") == ["100", "none"], "all keys count, and there is no backup")
+        assert_first_screen_has_all(page)
 
-        victim = cluster.nodes[2]
         page.run("window.polls = 0; const ask = window.fetch;"
                  "window.fetch = (...words) => { window.polls++; return ask(...words); }")
-        victim.kill()
-        wait_until(lambda: "one of 3 members is unreachable" in page.text("h1"), "it says who is missing")
+        third.kill()
+        wait_until(lambda: page.text("h1") == f"{address(third)} is unreachable.", "it says who is missing")
         assert page.run("return window.polls") <= 2, "within 3 s of its own polls, one each 2 s"
-        assert f"{victim.host}:{victim.port}" in page.text("#advice")
+        assert re.fullmatch(r"Clients are served\. unreachable since .*\d:\d\d \(\d+ seconds?\)", page.text("#cause"))
+        assert page.texts("#advice .command") == [f"gramme cluster replace {address(third)} NEW --dead"]
         assert page.run("return document.body.dataset.tone") == "degraded"
         assert page.text("#copies") == "66 %"
+        assert_first_screen_has_all(page)
 
         page.run("document.querySelector('#members button').click()")
         assert page.run("return document.querySelector('#members button').getAttribute('aria-pressed')") == "true"
-        cluster.nodes[1].kill()
-        wait_until(lambda: page.text("h1") == "Clients are not served.", "it says that clients are not served")
-        cluster.nodes[0].kill()
+        second.kill()
+
+        def shows_errors():
+            with contextlib.suppress(ReplyError, OSError):
+                first.ask("SET", "key:0", "v")
+            return page.text("#service") == "Clients are not served." and "NOREPLICAS" in page.text("#error-rate-codes")
+        wait_until(shows_errors, "it says that clients are not served, and what they get")
+        assert float(page.text("#error-rate").removesuffix(" %")) > 0
+        assert page.text("h1") == f"{address(second)} and {address(third)} are unreachable."
+        assert page.text(".words").count("remove-lost") == 1 and "refuses writes" not in page.text(".words")
+        assert "no-write-quorum" in page.text("#effects") and page.texts("#cluster-facts dd")[0] == "100"
+        assert_first_screen_has_all(page)
+        first.kill()
         wait_until(lambda: "has not answered for" in page.text("h1"), "it says that the node does not answer")
 
 
@@ -51,7 +75,7 @@ def test_regions_and_their_separation():
         wait_until(lambda: "1 in east" in page.text("#keyspaces"), "the home region is shown")
         cluster.separate()
         ask(cluster.nodes[0], "SET", "key", "value")
-        wait_until(lambda: page.text("h1") == "Clients are served; region west is unreachable.", "west is missed")
+        wait_until(lambda: page.text("h1").startswith("Region west is unreachable"), "west is missed")
         wait_until(lambda: lags()[0].endswith(" s") and lags()[1] == "unknown", "the lag grows")
 
 
@@ -69,9 +93,9 @@ def test_leaders_appear_with_a_linearizable_keyspace() -> None:
         assert facts() == {"Partitions led": "1", "Elections won": "1", "Elections failed": "0", "Stuck transactions": "0"}
         assert not page.run("return document.querySelector('#leaders').hidden") and page.text("#leader-advice") == ""
 
-        assert "backup" not in page.text("#facts")
+        assert page.texts("#cluster-facts dd")[1:] == ["none"]
         node.ask("GRAMME.SNAPSHOT", "ARCHIVED 7200000")
-        wait_until(lambda: page.text("#facts").count("2 hours ago") == 2, "the ages of the backups are shown")
+        wait_until(lambda: page.text("#cluster-facts").count("2 hours ago") == 2, "the ages of the backups are shown")
 
         page.run("const ask = window.fetch; window.fetch = async (...words) => new Response((await (await ask(...words))"
                  ".text()).replace(/(stuck_transactions.:)0/, (_, name) => name + 2))")
@@ -149,7 +173,7 @@ def test_a_phone_shows_the_disk_and_an_outage():
         wait_until(lambda: shapes("outage") > 0, "the outage is shown while it lasts")
         node.start()
         wait_until(lambda: shapes("line") > 1, "the line resumes after a gap")
-        assert "not serving for" in page.text("#rate-outage")
+        assert "not serving for" in page.text("#outage")
 
         page.run("for (const part of document.querySelectorAll('#place, #members .place, #keyspaces th'))"
                  "part.textContent = 'long'.repeat(16)")

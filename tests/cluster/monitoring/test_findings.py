@@ -18,7 +18,7 @@ from monitoring.test_metrics import promtool
 from security.test_tls_peers import configure, secured
 from support.certificates import Authority
 from support.links import LinkedCluster
-from support.members import address
+from support.members import address, commit, stage, wait_for_newcomers, wait_settled
 
 SMALL = {"partitions": 16, "storage": "memory"}
 # An overloaded test machine can really be slow, so these count only in a test that expects them.
@@ -68,6 +68,14 @@ def alerts_fire(node, expected):
     return promtool("test", "rules", path)[0] == 0
 
 
+def entry_has(entry, text):
+    """The page merges the findings of several members, and has unreachable ones in the plural."""
+    member, predicate, remedy = re.fullmatch(r"(\S+) (.*?): (.*)", text).groups()
+    if " are unreachable" in entry["sentence"]:
+        return member in entry["sentence"] and predicate == "is unreachable" and remedy.split("'")[1] in entry["remedy"]
+    return member in entry["sentence"] and predicate in entry["sentence"] and remedy[1:] in entry["remedy"]
+
+
 def assert_all_agree(node, expected):
     texts = wait_for(node, expected)
 
@@ -83,7 +91,9 @@ def assert_all_agree(node, expected):
     def page_agrees():
         module = Path(ROOT, "src/server/monitor/page/judge.js").as_uri()
         shown = json.loads(subprocess.check_output(["node", "-e", PAGE_SCRIPT, module, ask(node, "/state.json").body]))
-        return all(f"{text}." in shown["advice"] for text in texts) and (shown["tone"] != "well") == bool(expected)
+        entries = [entry for entry in (shown.get("cause"), *shown["effects"], *shown["others"]) if entry]
+        return (shown["tone"] != "well") == bool(expected) and all(
+            any(entry_has(entry, text) for entry in entries) for text in texts)
     for agrees in (check_agrees, status_agrees, page_agrees):
         wait_until(agrees, f"{agrees.__name__} on {texts}")
     wait_until(lambda: alerts_fire(node, expected), f"the alerts agree on {expected}")
@@ -223,10 +233,39 @@ def test_the_advice_for_lost_members_works():
             node.kill()
             gone.add(problem("unreachable", node))
             expected = gone | {problem(name, asked) for name in effects}
-            words = re.search(r"run 'gramme cluster (.*)'", wait_for(asked, expected)[-1])[1].split()
+            words = re.search(r"run 'gramme cluster (.*)'", wait_for(asked, expected)[0])[1].split()
             assert words[0] == command, words
             wait_until(lambda words=words: gramme(asked, *words)[0] == 0, f"{words} is accepted")
         assert_all_agree(asked, expected)
+
+
+def test_a_dead_member_of_three_is_to_be_replaced():
+    with Cluster(3, settings=SMALL) as cluster:
+        asked, other, dead = cluster.nodes
+        advice = f"start a new node and run 'gramme cluster replace {address(dead)} NEW --dead'"
+
+        def table():
+            lines = gramme(asked, "status")[1].splitlines()
+            return [re.split("  +", line) for line in lines[1:5]]
+        dead.kill()
+        wait_for(asked, {problem("unreachable", dead)})
+        assert advice in gramme(asked, "check")[1]
+        titles, *rows = table()
+        assert titles == ["id", "address", "status", "last seen", "zone", "weight", "partitions", "version"]
+        assert [row[1:3] for row in rows] == [[address(asked), "reachable"], [address(other), "reachable"],
+                                              [address(dead), "unreachable"]]
+        stage(asked, "mark-down", address(dead))
+        commit(asked)
+        assert wait_for(asked, {problem("declared-dead", dead)})[0].endswith(advice)
+        assert table()[3][2] == "declared dead"
+        wait_until(lambda: json.loads(ask(asked, "/state.json").body)["finding_ages_ms"][0] > 1000, "the finding ages")
+
+        newcomer = cluster.add_node([asked, other])
+        newcomer.start()
+        wait_for_newcomers([asked], [newcomer])
+        stage(asked, "replace", address(dead), address(newcomer), "--dead")
+        wait_settled(asked, commit(asked))
+        wait_for(asked, set())
 
 
 def test_the_manual_lists_every_finding():

@@ -2,8 +2,8 @@
 // stores their difference. An interval is an outage if the node did not answer, restarted or had no quorum.
 
 /**
- * @typedef {import('./judge.js').State} State
  * @typedef {{calls: number, failed: number, buckets: number[]}} Count
+ * @typedef {{node: {uptime_ms: number}, commands: (Count & {name: string})[]}} State
  * @typedef {{at: number, state: State | null, isServing: boolean}} Poll
  * @typedef {{from: number, to: number, isOutage: boolean, commands: Map<string, Count>}} Interval
  * @typedef {{calls: number, failed: number, seconds: number, isOutage: boolean,
@@ -83,6 +83,18 @@ function spanOf(intervals, name) {
         isOutage: intervals.some(({isOutage}) => isOutage),
         percentile: (part) => percentile(sum.buckets, part),
     };
+}
+
+/**
+ * The requests of both APIs. A command that was rejected counts as a request, and a failed condition is no error.
+ * @param {import('./judge.js').State} state
+ * @returns {State}
+ */
+export function allRequests({node, commands, table_requests: tableRequests = []}) {
+    return {node, commands: [
+        ...commands.map((command) => ({...command, calls: command.calls + command.rejected})),
+        ...tableRequests.map((row) => ({...row, name: `${row.table} ${row.operation}`, failed: row.failed - row.failed_conditions})),
+    ]};
 }
 
 export class History {

@@ -1,6 +1,8 @@
 // Turns the node's findings into the page's headline. The node decides what is wrong (core/admin/findings.h); this file
 // adds only what the node cannot report, namely that it does not answer.
 
+import {findCause} from './causes.js';
+
 /**
  * What /state.json tells (server/monitor/state.h). While the node reads its data there is `node` alone.
  * @typedef {{id: string, address: string, version: string, uptime_ms: number, phase: string, silent_shards: number}} Node
@@ -16,8 +18,10 @@
  *            findings: Finding[], 'waits-for'?: string, region?: string, regions?: Region[],
  *            'region-links'?: RegionLink[], 'partitions-left'?: number, 'copy-ms-left'?: number}} Cluster
  * @typedef {{id: string, verdict: string, since_ms: number, heard_ms?: number, protocol: number}} Verdict
- * @typedef {{name: string, calls: number, failed: number, buckets: number[]}} Command
- * @typedef {{table: string, operation: string, calls: number, failed: number, buckets: number[]}} TableRequests
+ * @typedef {{name: string, calls: number, failed: number, rejected: number, buckets: number[]}} Command `failed` includes
+ *     `rejected`, and `calls` does not
+ * @typedef {{table: string, operation: string, calls: number, failed: number, failed_conditions: number,
+ *            buckets: number[]}} TableRequests
  * @typedef {{table: string, from: string, to: string, state: string, lag_ms: number, conflicts: number}} TableReplica
  * @typedef {{prefix: string, read: number, write: number, conflict: string, durability: string, scope?: string,
  *            home?: string, consistency: string, switching: boolean, has_tables: boolean}} Keyspace
@@ -25,14 +29,20 @@
  * @typedef {{name: string, qps: number, work_us_per_s?: number, db?: number}} Usage
  * @typedef {{node: Node, ring: number, figures: Record<string, number>, cluster: Cluster, verdicts: Verdict[],
  *            hints: {for: string, count: number}[], uninformed: number[], commands: Command[], table_requests?: TableRequests[],
- *            errors: Record<string, number>, keyspaces: Keyspace[], databases: number[], slow?: Slow[],
- *            load?: Record<string, Usage[] | undefined>, table_replicas?: TableReplica[]}} State
+ *            errors: Record<string, number>, keyspaces: Keyspace[], held: {keys: number, partitions: number},
+ *            finding_ages_ms: number[], slow?: Slow[], load?: Record<string, Usage[] | undefined>, table_replicas?: TableReplica[]}} State
  *
  * @typedef {'well' | 'degraded' | 'down' | 'unknown'} Tone
- * @typedef {{tone: Tone, sentence: string, advice: string[]}} Judgement
+ * @typedef {import('./causes.js').Problem} Problem
+ * @typedef {{name: string, sentence: string, remedy: string, ageMs: number, isFromStart: boolean}} Entry A problem that
+ *     the node has seen from its start may be older than `ageMs`.
+ * @typedef {{tone: Tone, sentence: string, advice: string[], service?: string, cause?: Entry, effects?: Entry[],
+ *            others?: Entry[], showsOthers?: boolean}} Judgement
  */
 
 const SILENCE_MS = 2000;
+const FIRST_CHECK_MS = 2500; // a node that has just started has checked its health by then
+const NAMES_MAX = 3;
 
 /**
  * @param {number} ms
@@ -102,7 +112,7 @@ export function missingMembers(state) {
 
 /**
  * @param {Cluster} cluster
- * @returns {string | null} the headline, if this node lacks a quorum for reads or writes
+ * @returns {string | null} a sentence, if this node lacks a quorum for reads or writes
  */
 export function outageOf(cluster) {
     const [reads, writes] = ['no-read-quorum', 'no-write-quorum'].map((lack) => cluster.findings.every(({name}) => name !== lack));
@@ -112,28 +122,70 @@ export function outageOf(cluster) {
     return writes ? 'Clients can write, but not read.' : 'Clients are not served.';
 }
 
+/** @param {string} text */
+function capitalized(text) {
+    return text.charAt(0).toUpperCase() + text.slice(1);
+}
+
 /**
+ * @param {Problem} problem
  * @param {Cluster} cluster
- * @returns {{tone: Tone, sentence: string}}
  */
-function headline(cluster) {
-    const problems = cluster.findings.filter(({severity}) => severity !== 'note');
-    if (problems.length === 0) {
-        return {tone: 'well', sentence: 'Clients are served.'};
+function sentenceOf({name, members, predicate}, cluster) {
+    const isRegion = members[0].startsWith('region ');
+    if (members.length === 1) {
+        return `${isRegion ? capitalized(members[0]) : members[0] || 'The cluster'} ${predicate}.`;
     }
-    if (problems.some(({severity}) => severity === 'critical')) {
-        return {tone: 'down', sentence: outageOf(cluster) ?? 'Some clients are affected.'};
+    const names = members.length <= NAMES_MAX || isRegion ? list(members) : `${members.length} of the ${cluster.members.length} members`;
+    return name === 'unreachable' ? `${names} are unreachable.` : `Each of ${names} ${predicate}.`;
+}
+
+/** @param {Problem} problem */
+function remedyOf({name, members, remedy}) {
+    if (remedy === '') {
+        return '';
     }
-    const regions = problems.filter(({name}) => name === 'region-unreachable').map(({member}) => member);
-    if (regions.length > 0) {
-        const subject = regions.length === 1 ? `${regions[0]} is` : `${regions.length} regions are`;
-        return {tone: 'degraded', sentence: `Clients are served; ${subject} unreachable.`};
+    if (members.length > 1 && name === 'unreachable') { // one command removes them all
+        return `${capitalized(remedy).replace('if it', 'if they').replace(/ it\b/g, ' them').replace('a new node', 'new nodes')}.`;
     }
-    const missing = problems.filter(({name}) => name === 'unreachable').length;
-    const what = missing === 1 ? `one of ${cluster.members.length} members is unreachable`
-        : missing > 1 ? `${missing} of ${cluster.members.length} members are unreachable`
-            : problems.length === 1 ? 'a problem needs attention' : `${problems.length} problems need attention`;
-    return {tone: 'degraded', sentence: `Clients are served; ${what}.`};
+    return members.length > 1 ? `For each: ${remedy}.` : `${capitalized(remedy)}.`;
+}
+
+/**
+ * @param {Problem} problem
+ * @param {State} state
+ * @returns {Entry}
+ */
+function entryOf(problem, {cluster, node}) {
+    const {name, ageMs} = problem;
+    return {
+        name,
+        sentence: sentenceOf(problem, cluster),
+        remedy: remedyOf(problem),
+        ageMs,
+        isFromStart: node.uptime_ms - ageMs < FIRST_CHECK_MS,
+    };
+}
+
+/**
+ * @param {State} state
+ * @returns {Judgement}
+ */
+function judgeFindings(state) {
+    const {cause, effects, others} = findCause(state);
+    const isCritical = state.cluster.findings.some(({severity}) => severity === 'critical');
+    const service = isCritical ? outageOf(state.cluster) ?? 'Some clients are affected.' : 'Clients are served.';
+    const rest = {
+        effects: effects.map((problem) => entryOf(problem, state)),
+        others: others.map((problem) => entryOf(problem, state)),
+        showsOthers: cause === null || others.some(({severity}) => severity === 'critical'),
+    };
+    if (cause === null) {
+        return {tone: 'well', sentence: service, advice: [], ...rest};
+    }
+    const entry = entryOf(cause, state);
+    return {tone: isCritical ? 'down' : 'degraded', sentence: entry.sentence, advice: [entry.remedy].filter(Boolean),
+        service, cause: entry, ...rest};
 }
 
 /**
@@ -168,10 +220,18 @@ export function judge(state, silent_ms) {
                 ...others.length > 0 ? [`The other members may still be serving clients: check ${list(others)}.`] : []],
         };
     }
-    return judgePhase(state.node) ?? {
-        ...headline(state.cluster),
-        advice: ['critical', 'warning', 'note']
-            .flatMap((level) => state.cluster.findings.filter(({severity}) => severity === level))
-            .map(({severity, text}) => severity === 'note' ? `Note: ${text}.` : `${text.replace(/^the /, 'The ').replace(/^region /, 'Region ')}.`),
-    };
+    return judgePhase(state.node) ?? judgeFindings(state);
+}
+
+/**
+ * Each partition has about as many keys, so the node's own replicas tell the total even when no other member answers.
+ * @param {State} state
+ * @returns {string} the number of keys in the cluster
+ */
+export function clusterKeys({held, cluster}) {
+    if (held.partitions === cluster.partitions) {
+        return held.keys.toLocaleString('en');
+    }
+    const estimate = Math.round(held.keys * cluster.partitions / held.partitions);
+    return held.partitions === 0 ? 'unknown' : `about ${estimate.toLocaleString('en', {maximumSignificantDigits: 3})}`;
 }

@@ -2,8 +2,8 @@
 // names, addresses) becomes text by textContent alone.
 
 import {copiesOf, drawRing, marksOf} from './ring.js';
-import {counted, duration, judge, list, memberState, missingMembers, outageOf} from './judge.js';
-import {HISTORY_MS, History} from './history.js';
+import {clusterKeys, counted, duration, judge, list, memberState, missingMembers, outageOf} from './judge.js';
+import {HISTORY_MS, History, allRequests} from './history.js';
 import {request} from './request.js';
 import {spaceObstacles} from './space.js';
 import {TableList, describeActivity} from './tables.js';
@@ -12,6 +12,7 @@ import {TableList, describeActivity} from './tables.js';
  * @typedef {import('./judge.js').State} State
  * @typedef {import('./judge.js').Member} Member
  * @typedef {import('./judge.js').Judgement} Judgement
+ * @typedef {import('./judge.js').Entry} Entry
  * @typedef {import('./history.js').Span} Span
  * @typedef {import('./ring.js').Ring} Ring
  */
@@ -19,17 +20,24 @@ import {TableList, describeActivity} from './tables.js';
 const POLL_MS = 2000;
 const STALL_MS = 3000; // the charts show an answer that takes longer as an outage
 const PIECES = 60; // of the charts
+const RECENT_MS = 10000;
+const START_JITTER_MS = 3000; // a start that moves by less is shown as before
+const ALARMING_ERROR_PERCENT = 1;
+const ERRORS_SHOWN = 2;
 const COMMANDS_SHOWN = 12;
 const TABLE_REQUESTS_SHOWN = 30;
 const SLOW_SHOWN = 8;
 const NO_BACKUP_MS = 50 * 365 * 24 * 3600 * 1000; // without a backup, the node reports the time since 1970
 
 const history = new History();
+const requestHistory = new History(); // of both APIs
+const errorHistory = new History(); // its commands are the codes of error replies
 const tableHistory = new History(); // its commands are named 'TABLE OPERATION'
 const tables = new TableList();
 /** @type {{state: State | null, ring: Ring | null, heard: number, answers: boolean, chosen: string | null,
- *          most: Map<string, number[]>}} */
-const known = {state: null, ring: null, heard: Date.now(), answers: true, chosen: null, most: new Map()};
+ *          most: Map<string, number[]>, starts: Map<string, number>, showsOthers: boolean}} */
+const known = {state: null, ring: null, heard: Date.now(), answers: true, chosen: null, most: new Map(),
+    starts: new Map(), showsOthers: false};
 
 // ---- elements: what stays the same is left alone, so that neither a selection nor a screen reader is disturbed --------
 
@@ -136,12 +144,64 @@ function size(bytes) {
 
 // ---- the parts of the page -------------------------------------------------------------------------------------------
 
+/**
+ * Shows the commands that a text has in single quotes as code.
+ * @param {Element} element
+ * @param {string} text
+ */
+function setAdvice(element, text) {
+    fill(element, 'span', text.split(/'(gramme [^']*)'/), (part, words) => {
+        part.className = words.startsWith('gramme ') ? 'command' : '';
+        setText(part, words);
+    });
+}
+
+/**
+ * @param {Entry} entry
+ * @returns {string} such as "since 14:22:05 (3 minutes)"
+ */
+function describeStart({name, ageMs, isFromStart}) {
+    const before = known.starts.get(name) ?? 0;
+    const start = new Date(Math.abs(known.heard - ageMs - before) < START_JITTER_MS ? before : known.heard - ageMs);
+    known.starts.set(name, start.getTime());
+    const day = start.toDateString() === new Date().toDateString() ? '' : `${start.toLocaleDateString('en-GB', {day: 'numeric', month: 'short'})} `;
+    return `since ${day}${start.toLocaleTimeString('en-GB')}${isFromStart ? ' or before this node started' : ''} (${duration(ageMs)})`;
+}
+
+/**
+ * @param {string} id of a <details> element
+ * @param {string} title
+ * @param {Entry[]} entries
+ */
+function showEntries(id, title, entries) {
+    at(id).hidden = entries.length === 0;
+    setText(at(`${id}-names`), `${title}: ${[...new Set(entries.map(({name}) => name))].join(', ')}`);
+    fill(at(`${id}-list`), 'li', entries, (item, entry) => {
+        if (item.children.length === 0) {
+            item.append(...['strong', 'span', 'small'].map((tag) => document.createElement(tag)));
+        }
+        setText(item.children[0], `${entry.sentence} `);
+        setAdvice(item.children[1], entry.remedy);
+        setText(item.children[2], `${entry.name} · ${describeStart(entry)}`);
+    });
+}
+
 /** @param {Judgement} judgement */
-function showJudgement(judgement) {
-    document.body.dataset.tone = judgement.tone;
-    setText(at('sentence'), judgement.sentence);
-    fill(at('advice'), 'p', judgement.advice, setText);
-    document.title = `${judgement.sentence} – Gramme`;
+function showJudgement({tone, sentence, advice, service = '', cause, effects = [], others = [], showsOthers = false}) {
+    document.body.dataset.tone = tone;
+    document.title = `${[service, sentence].filter(Boolean).join(' ')} – Gramme`;
+    setText(at('sentence'), sentence);
+    at('cause').hidden = cause === undefined;
+    setText(at('service'), service);
+    setText(at('cause-name'), cause?.name ?? '');
+    setText(at('cause-start'), cause === undefined ? '' : describeStart(cause));
+    fill(at('advice'), 'p', advice, setAdvice);
+    showEntries('effects', 'Effects', effects);
+    showEntries('others', cause === undefined ? 'Notes' : 'Other findings', others);
+    if (showsOthers !== known.showsOthers) { // otherwise the list stays as the visitor has left it
+        known.showsOthers = showsOthers;
+        at('others').toggleAttribute('open', showsOthers);
+    }
 }
 
 /** @param {State} state */
@@ -200,9 +260,10 @@ function showMove(state) {
 /**
  * @param {State} state
  * @param {Member} member
+ * @param {Set<string>} told the findings that need no repeating
  * @returns {string[]} what else there is to say of it
  */
-function memberNotes(state, member) {
+function memberNotes(state, member, told) {
     const verdict = state.verdicts.find(({id}) => id === member.id);
     const own = state.verdicts.find(({id}) => id === state.cluster.self);
     const hints = state.hints.filter((hint) => hint.for === member.id).reduce((sum, {count}) => sum + count, 0);
@@ -213,8 +274,8 @@ function memberNotes(state, member) {
         member['relayed-by'] ? `reached through ${member['relayed-by']}` : '',
         hints > 0 ? `this node holds ${counted(hints, 'write', 'writes')} for it` : '',
         isOtherVersion ? `uses protocol ${verdict.protocol}; this node uses ${own?.protocol ?? 'another'}` : '',
-        ...new Set(state.cluster.findings.filter((finding) => finding.member === member.client && finding.name !== 'unreachable')
-            .map(({name}) => name.replace(/-/g, ' '))),
+        ...new Set(state.cluster.findings.filter((finding) => finding.member === member.client && !told.has(finding.name))
+            .map(({name}) => name)),
     ].filter(Boolean);
 }
 
@@ -247,7 +308,7 @@ function showRegions({cluster, figures}) {
 function makeMember(item) {
     const button = document.createElement('button');
     button.type = 'button';
-    button.append(...['state', 'name', 'place', 'version', 'disk', 'notes'].map((name) => {
+    button.append(...['name', 'state', 'place', 'share', 'version', 'disk', 'notes'].map((name) => {
         const part = document.createElement('span');
         part.className = name;
         return part;
@@ -259,9 +320,18 @@ function makeMember(item) {
     item.append(button);
 }
 
-/** @param {State} state */
-function showMembers(state) {
-    const members = [...state.cluster.members].sort((a, b) =>
+/**
+ * Members that need attention come first.
+ * @param {State} state
+ * @param {Entry[]} effects of another member's problem, which should not make this one look broken
+ */
+function showMembers(state, effects) {
+    const told = new Set(['unreachable', 'declared-dead', ...effects.map(({name}) => name)]);
+    const troubled = new Set(state.cluster.findings.filter(({name, severity}) => severity !== 'note' && !told.has(name))
+        .map(({member}) => member));
+    const urgency = (/** @type {Member} */ member) =>
+        memberState(state, member).tone !== 'well' ? 2 : Number(troubled.has(member.client));
+    const members = state.cluster.members.toSorted((a, b) => urgency(b) - urgency(a) ||
         (a.region ?? '').localeCompare(b.region ?? '') || a.zone.localeCompare(b.zone) ||
         a.client.localeCompare(b.client, 'en', {numeric: true}));
     fill(at('members'), 'li', members, (item, member) => {
@@ -270,15 +340,13 @@ function showMembers(state) {
         }
         const button = /** @type {HTMLButtonElement} */ (item.firstElementChild);
         const {word, tone} = memberState(state, member);
-        const isTroubled = state.cluster.findings.some((finding) => finding.member === member.client && finding.severity !== 'note');
         const disk = member.reachable ? member['disk-percent'] : 0;
-        button.style.setProperty('--disk', `${disk}%`);
         button.dataset.id = member.id;
-        button.dataset.tone = tone === 'well' && isTroubled ? 'degraded' : tone;
+        button.dataset.tone = tone === 'well' && troubled.has(member.client) ? 'degraded' : tone;
         button.setAttribute('aria-pressed', String(known.chosen === member.id));
         const region = member.region === undefined || member.zone.split('/')[0] === member.region ? '' : `${member.region} · `;
-        const texts = [word, member.client, `${region}zone ${member.zone} · ${number(member.replicas)} partitions`,
-            `version ${member.version}`, disk > 0 ? `disk ${disk} % full` : '', memberNotes(state, member).join(' · ')];
+        const texts = [member.client, word, `${region}zone ${member.zone}`,
+            `${number(member.replicas)} partitions`, `version ${member.version}`, disk > 0 ? `disk ${disk} % full` : '', memberNotes(state, member, told).join(' · ')];
         texts.forEach((text, index) => setText(button.children[index], text));
     });
 }
@@ -291,7 +359,7 @@ function showMembers(state) {
  * @param {string} what
  */
 function showChart(id, pieces, valueOf, write, what) {
-    const values = pieces.map((piece) => piece.isOutage ? null : valueOf(piece));
+    const values = pieces.map(valueOf);
     const most = Math.max(0, ...values.map((value) => value ?? 0));
     const paths = {line: '', area: '', outage: ''};
     let seconds = 0;
@@ -301,23 +369,25 @@ function showChart(id, pieces, valueOf, write, what) {
         seconds += piece.seconds;
         if (piece.isOutage) {
             paths.outage += `M${left} 20V0H${right}V20Z`;
-        } else if (value !== null) {
+        }
+        if (value !== null) {
             const y = (19 - 18 * value / (most || 1)).toFixed(2);
             paths.line += `${index === 0 || values[index - 1] === null ? 'M' : 'L'}${left} ${y}H${right}`;
             paths.area += `M${left} 20V${y}H${right}V20Z`;
         }
     });
     const chart = at(id);
+    chart.classList.toggle('has-values', most > 0);
     chart.setAttribute('viewBox', `0 0 ${Math.max(1, seconds)} 20`);
     for (const [name, path] of Object.entries(paths)) {
         chart.querySelector(`.${name}`)?.setAttribute('d', path);
     }
     const outageMs = pieces.reduce((ms, piece) => ms + (piece.isOutage ? piece.seconds * 1000 : 0), 0);
-    const caption = `${most > 0 ? `at most ${write(most)} ` : ''}in the last ${duration(history.length())}`;
+    const caption = `${most > 0 ? `at most ${write(most)} ` : ''}in the last ${duration(requestHistory.length())}`;
     const outage = outageMs > 0 ? `not serving for ${duration(outageMs)}` : '';
     chart.setAttribute('aria-label', [`${what}: ${caption}`, outage].filter(Boolean).join('; '));
     setText(at(id.replace('chart', 'most')), caption);
-    setText(at(id.replace('chart', 'outage')), outage);
+    setText(at('outage'), outage);
 }
 
 /**
@@ -327,34 +397,59 @@ function showChart(id, pieces, valueOf, write, what) {
 function backupFacts(figures) {
     const {gramme_backup_age_ms: made, gramme_backup_archived_age_ms: archived} = figures;
     if (made > NO_BACKUP_MS) {
-        return figures.gramme_backup_max_age_ms > 0 ? [['Last backup', 'none yet']] : [];
+        return [['Last backup', 'none']];
     }
     return [['Last backup', `${duration(made)} ago`],
         ...archived > NO_BACKUP_MS ? [] : [['Last archived backup', `${duration(archived)} ago`]]];
 }
 
-/** @param {State} state */
-function showFigures(state) {
-    const now = history.span(null, 10000);
-    const pieces = history.pieces(PIECES);
+/**
+ * @param {Span} span
+ * @returns {number | null} the percentage of requests that got an error
+ */
+function errorRate({calls, failed}) {
+    return calls === 0 ? null : 100 * Math.min(1, failed / calls);
+}
+
+/** @param {number | null} value */
+function percent(value) {
+    return value === null ? '–' : `${number(value)} %`;
+}
+
+/** @returns {string[]} the codes of the latest error replies, the most frequent first */
+function recentErrors() {
+    return errorHistory.names.map((name) => ({name, calls: errorHistory.span(name, RECENT_MS).calls}))
+        .filter(({calls}) => calls > 0).sort((a, b) => b.calls - a.calls).slice(0, ERRORS_SHOWN).map(({name}) => name);
+}
+
+function showFigures() {
+    const now = requestHistory.span(null, RECENT_MS);
+    const pieces = requestHistory.pieces(PIECES);
     const perSecond = (/** @type {Span} */ span) => span.seconds > 0 ? span.calls / span.seconds : 0;
     setText(at('rate'), known.answers ? number(perSecond(now)) : '–');
-    setText(at('latency'), time(known.answers ? history.span(null, 60000).percentile(0.99) : null));
-    showChart('rate-chart', pieces, perSecond, number, 'Commands per second');
-    showChart('latency-chart', pieces, (piece) => piece.percentile(0.99), time, '99th percentile latency');
+    setText(at('latency'), time(known.answers ? requestHistory.span(null, 60000).percentile(0.99) : null));
+    setText(at('error-rate'), percent(known.answers ? errorRate(now) : null));
+    setText(at('error-rate-codes'), known.answers ? recentErrors().join(', ') : '');
+    at('error-rate').dataset.tone = known.answers && (errorRate(now) ?? 0) >= ALARMING_ERROR_PERCENT ? 'down' : 'well';
+    showChart('rate-chart', pieces, (piece) => piece.isOutage && piece.calls === 0 ? null : perSecond(piece), number, 'Requests per second');
+    showChart('latency-chart', pieces, (piece) => piece.isOutage ? null : piece.percentile(0.99), time, '99th percentile latency');
+    showChart('error-rate-chart', pieces, errorRate, percent, 'Error rate');
+}
+
+/** @param {State} state */
+function showFacts(state) {
     const {figures} = state;
-    const facts = [
+    const keys = state.keyspaces.some((keyspace) => keyspace.has_tables) ? 'Redis keys' : 'Keys';
+    fillFacts('cluster-facts', [[`${keys} in the cluster`, clusterKeys(state)], ...backupFacts(figures)]);
+    fillFacts('facts', [
         ['Clients', number(figures.connected_clients)],
-        ['Keys counted by this node', number(state.databases.reduce((sum, keys) => sum + keys, 0))],
         ['Memory', `${size(figures.used_memory_rss)} of ${size(figures.maxmemory)}`],
         ...figures.gramme_disk_size_bytes === undefined ? [] : [
             ['Data on disk', size(figures.gramme_disk_data_bytes)],
             ['Free disk space', `${size(figures.gramme_disk_free_bytes)} of ${size(figures.gramme_disk_size_bytes)}`],
         ],
-        ...backupFacts(figures),
         ['Uptime', duration(state.node.uptime_ms)],
-    ];
-    fillFacts('facts', facts);
+    ]);
 }
 
 /** @param {State} state */
@@ -489,18 +584,20 @@ function showTables({keyspaces, figures, table_replicas: replicas = []}) {
 
 function show() {
     const {state} = known;
-    showJudgement(judge(state, known.answers ? 0 : Date.now() - known.heard));
+    const judgement = judge(state, known.answers ? 0 : Date.now() - known.heard);
+    showJudgement(judgement);
     const isKnown = state !== null && state.cluster !== undefined;
-    at('known').hidden = !isKnown;
+    document.body.dataset.known = String(isKnown);
     document.body.dataset.silent = String(!known.answers);
     if (isKnown) {
         showRing(state);
         showMove(state);
-        showFigures(state);
+        showFigures();
+        showFacts(state);
         showSpace(state);
         showRegions(state);
         showLeaders(state);
-        showMembers(state);
+        showMembers(state, judgement.effects ?? []);
         showCommands(state);
         showSlow(state);
         showLoad(state);
@@ -523,13 +620,27 @@ async function ask(path) {
     return response.ok ? response.json() : null;
 }
 
+/**
+ * @param {State | null} state null if the node gave no metrics
+ * @param {boolean} isServing
+ */
+function remember(state, isServing = false) {
+    const now = Date.now();
+    history.add(state, now, isServing);
+    requestHistory.add(state && allRequests(state), now, isServing);
+    tableHistory.add(state && {...state,
+        commands: (state.table_requests ?? []).map((row) => ({...row, name: `${row.table} ${row.operation}`}))}, now);
+    errorHistory.add(state && {...state,
+        commands: Object.entries(state.errors).map(([name, calls]) => ({name, calls, failed: 0, buckets: []}))}, now);
+}
+
 /** @returns {Promise<boolean>} false: to ask again is of no use */
 async function poll() {
     const began = Date.now();
     try {
         const state = /** @type {State | null} */ (await ask('/state.json'));
         if (state === null) {
-            history.add(null, Date.now());
+            remember(null);
             known.answers = false;
             show();
             return true;
@@ -540,11 +651,9 @@ async function poll() {
         setText(at('place'), `${state.node.address} · ${state.node.version}`);
         setText(at('clock'), `as of ${new Date().toLocaleTimeString('en-GB')}`);
         if (state.cluster === undefined) {
-            history.add(null, Date.now());
+            remember(null);
         } else {
-            history.add(state, Date.now(), outageOf(state.cluster) === null && Date.now() - began < STALL_MS);
-            const commands = (state.table_requests ?? []).map((row) => ({...row, name: `${row.table} ${row.operation}`}));
-            tableHistory.add({...state, commands}, Date.now());
+            remember(state, outageOf(state.cluster) === null && Date.now() - began < STALL_MS);
             known.ring = known.ring?.ring === state.ring ? known.ring : await ask('/ring.json');
         }
     } catch (error) {
@@ -553,7 +662,7 @@ async function poll() {
                 'Reload the page to log in.']});
             return false;
         }
-        history.add(null, Date.now());
+        remember(null);
         known.answers = false;
     }
     show();
