@@ -71,6 +71,7 @@ def main():
         page.save(os.path.join(ROOT, "build", "page.png"))
         os.kill(nodes[-1], signal.SIGKILL)
         eventually(lambda: page.run("return document.body.dataset.tone") == "degraded", 30, "a member is missed")
+        time.sleep(10)
         for name, size, is_dark in (("page-degraded.png", DESKTOP, True), ("../../build/page-phone.png", PHONE, False)):
             page.look(size, is_dark)
             time.sleep(1)

@@ -146,7 +146,7 @@ export class History {
     }
 
     /**
-     * Divides the history for a chart, oldest first. Each outage is a piece of its own, so no average hides it.
+     * Divides the history for a chart, oldest first. An outage has pieces of its own, so no average hides it.
      * @param {number} count the number of pieces to aim for
      * @returns {Span[]}
      */
@@ -156,7 +156,7 @@ export class History {
         const groups = [];
         for (const interval of this.intervals) {
             const group = groups[groups.length - 1];
-            if (group?.[0].isOutage === interval.isOutage && (interval.isOutage || interval.from - group[0].from < pieceMs)) {
+            if (group?.[0].isOutage === interval.isOutage && interval.from - group[0].from < pieceMs) {
                 group.push(interval);
             } else {
                 groups.push([interval]);

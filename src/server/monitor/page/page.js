@@ -145,12 +145,12 @@ function size(bytes) {
 // ---- the parts of the page -------------------------------------------------------------------------------------------
 
 /**
- * Shows the commands that a text has in single quotes as code.
+ * Shows the commands that a text has in single quotes as code. A full stop after one would get a line to itself.
  * @param {Element} element
  * @param {string} text
  */
 function setAdvice(element, text) {
-    fill(element, 'span', text.split(/'(gramme [^']*)'/), (part, words) => {
+    fill(element, 'span', text.split(/'(gramme [^']*)'(?:\.$)?/), (part, words) => {
         part.className = words.startsWith('gramme ') ? 'command' : '';
         setText(part, words);
     });
