@@ -104,11 +104,11 @@ static const char *reachability(const json_t *member) {
     if (member_is_dead(member)) {
         return "declared dead";
     }
-    if (!cluster_is(member, "reachable")) {
+    if (!cluster_is(member, "reachable") && strcmp(cluster_text(member, "verdict"), "dead") == 0) {
         return "unreachable";
     }
-    if (strcmp(cluster_text(member, "verdict"), "alive") != 0) {
-        return "suspect";
+    if (!cluster_is(member, "reachable") || strcmp(cluster_text(member, "verdict"), "alive") != 0) {
+        return "not responding";
     }
     return cluster_text(member, "relayed-by")[0] != '\0' ? "relayed" : "reachable";
 }

@@ -240,7 +240,7 @@ static const char *member_problem(struct shard *shard, const struct member_set *
         return !peer_is_alive(shard, member) && detection_verdict(shard, member).verdict == VERDICT_DEAD
                    ? NULL
                    : "one of these members was heard a moment ago, or another member still reaches it; nothing was "
-                     "done. Retry when 'gramme cluster status' shows the verdict 'dead' for all of them";
+                     "done. Retry when 'gramme cluster status' shows all of them as 'unreachable'";
     }
     if (!peer_first_is_reachable(shard, member)) {
         return "all remaining members must take part, and one of them is unreachable; nothing was done";

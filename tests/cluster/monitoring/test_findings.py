@@ -250,6 +250,7 @@ def test_a_dead_member_of_three_is_to_be_replaced():
         dead.kill()
         wait_for(asked, {problem("unreachable", dead)})
         assert advice in gramme(asked, "check")[1]
+        wait_until(lambda: table()[3][2] != "not responding", "the failure detector has given up")
         titles, *rows = table()
         assert titles == ["id", "address", "status", "last seen", "zone", "weight", "partitions", "version"]
         assert [row[1:3] for row in rows] == [[address(asked), "reachable"], [address(other), "reachable"],
