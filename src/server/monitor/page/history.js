@@ -2,8 +2,8 @@
 // stores their difference. An interval is an outage if the node did not answer, restarted or had no quorum.
 
 /**
- * @typedef {import('./judge.js').State} State
  * @typedef {{calls: number, failed: number, buckets: number[]}} Count
+ * @typedef {{node: {uptime_ms: number}, commands: (Count & {name: string})[]}} State
  * @typedef {{at: number, state: State | null, isServing: boolean}} Poll
  * @typedef {{from: number, to: number, isOutage: boolean, commands: Map<string, Count>}} Interval
  * @typedef {{calls: number, failed: number, seconds: number, isOutage: boolean,
@@ -85,6 +85,18 @@ function spanOf(intervals, name) {
     };
 }
 
+/**
+ * The requests of both APIs. A command that was rejected counts as a request, and a failed condition is no error.
+ * @param {import('./judge.js').State} state
+ * @returns {State}
+ */
+export function allRequests({node, commands, table_requests: tableRequests = []}) {
+    return {node, commands: [
+        ...commands.map((command) => ({...command, calls: command.calls + command.rejected})),
+        ...tableRequests.map((row) => ({...row, name: `${row.table} ${row.operation}`, failed: row.failed - row.failed_conditions})),
+    ]};
+}
+
 export class History {
     constructor() {
         /** @type {Interval[]} */
@@ -134,7 +146,7 @@ export class History {
     }
 
     /**
-     * Divides the history for a chart, oldest first. Each outage is a piece of its own, so no average hides it.
+     * Divides the history for a chart, oldest first. An outage has pieces of its own, so no average hides it.
      * @param {number} count the number of pieces to aim for
      * @returns {Span[]}
      */
@@ -144,7 +156,7 @@ export class History {
         const groups = [];
         for (const interval of this.intervals) {
             const group = groups[groups.length - 1];
-            if (group?.[0].isOutage === interval.isOutage && (interval.isOutage || interval.from - group[0].from < pieceMs)) {
+            if (group?.[0].isOutage === interval.isOutage && interval.from - group[0].from < pieceMs) {
                 group.push(interval);
             } else {
                 groups.push([interval]);
