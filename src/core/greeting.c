@@ -4,6 +4,7 @@
 #include "core/peer_proof.h"
 #include "core/shard.h"
 #include "core/steps.h"
+#include "links/detection.h"
 #include "links/keepalive.h"
 #include "links/lane.h"
 #include "links/leaving.h"
@@ -140,6 +141,7 @@ static void link_come_up(struct shard *shard, struct link *link) {
     lanes_note_return(shard);
     link->state = LINK_UP;
     lane->generation++;
+    detection_heard(shard, lane->peer->member); /* on a narrow link, the next frame may be seconds away */
     shard_trace_peer(shard, TRACE_LINK_UP, lane->peer->member, lane->is_bulk ? "bulk" : "small");
     path_on_link_up(shard, lane);
     cluster_version_on_link_up(shard, link);
