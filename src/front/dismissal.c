@@ -2,6 +2,8 @@
 
 #include "front/state.h"
 
+enum { FIRST_COMMAND_WAIT_MS = 1000 };
+
 static bool may_dismiss(const struct session *session, struct instant opened_by) {
     return !session->is_dismissed && !session->is_closing && session->opened.ns <= opened_by.ns;
 }
@@ -64,10 +66,16 @@ static bool examines_node(const struct session *session) {
             (command->flags & (COMMAND_WRITE | COMMAND_READONLY)) == 0);
 }
 
+/* Its first command may still be on the way, and may be one that examines the node. */
+static bool has_just_connected(const struct session *session, struct instant now) {
+    return session->last_command == NULL && now.ns - session->opened.ns < FIRST_COMMAND_WAIT_MS * NS_PER_MS;
+}
+
 /* After READONLY, a client can still read the linearizable keys of which this node has a copy. */
 void front_dismiss_clients(struct front *front, struct instant opened_by) {
     LIST_FOR_EACH (struct session, session, link, &front->sessions) {
-        if (may_dismiss(session, opened_by) && !examines_node(session) && !session->reads_stale) {
+        if (may_dismiss(session, opened_by) && !examines_node(session) && !session->reads_stale &&
+            !has_just_connected(session, opened_by)) {
             front->statistics.dismissed_clients++;
             dismiss(front, session);
         }

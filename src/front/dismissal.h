@@ -12,8 +12,8 @@ struct front;
 
 /* Dismisses the sessions that were open at `lost_at`, and have a subscription that the feed may have served. */
 void front_dismiss_subscribers(struct front *front, enum feed_kind feed, struct instant lost_at);
-/* Dismisses the sessions that were open at `opened_by`, except those that seem to examine or repair the node. A later
- * call dismisses those too, if they have gone on to other commands. */
+/* Dismisses the sessions that were open at `opened_by`, except those that seem to examine or repair the node, and
+ * those that had just connected. A later call dismisses those too, if they have gone on to other commands. */
 void front_dismiss_clients(struct front *front, struct instant opened_by);
 
 #endif

@@ -1,3 +1,4 @@
+#include "front/dismissal.h"
 #include "front_world.h"
 #include "wire/message.h"
 
@@ -204,6 +205,21 @@ static void test_protocol_error(void **state) {
     assert_true(session_wants_close(world->session));
 }
 
+static void test_an_outage_spares_a_new_connection_until_its_first_command(void **state) {
+    struct world *world = *state;
+    struct session *idle = world_open(world);
+    world->now.ns += 3 * NS_PER_S;
+    struct session *fresh = world_open(world);
+    front_dismiss_clients(world->front, world->now);
+    assert_true(session_wants_close(idle));
+    assert_false(session_wants_close(fresh));
+
+    world_send_to(world, fresh, VIEW("GET a\r\n"));
+    world_expect_from(world, fresh, "$-1\r\n", __FILE__, __LINE__);
+    front_dismiss_clients(world->front, world->now);
+    assert_true(session_wants_close(fresh));
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_small_talk, world_setup, world_teardown),
@@ -215,6 +231,8 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_long_unknown_command, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_quit, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_protocol_error, world_setup, world_teardown),
+        cmocka_unit_test_setup_teardown(test_an_outage_spares_a_new_connection_until_its_first_command, world_setup,
+                                        world_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
