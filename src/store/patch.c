@@ -58,7 +58,8 @@ static bool find_anchor(struct view base, struct view record, struct match from,
     const size_t reach =
         min_u64(record.size - from.in_record, may_move || keeps_size ? SEARCH_BYTES : SEARCH_BYTES / 4);
     const uint8_t *start = base.data + from.in_base;
-    for (size_t ahead = 0; ahead + ANCHOR_BYTES <= reach; ahead += may_move ? max_u64(ahead, SEARCH_STEP) : SEARCH_STEP) {
+    for (size_t ahead = 0; ahead + ANCHOR_BYTES <= reach;
+         ahead += may_move ? max_u64(ahead, SEARCH_STEP) : SEARCH_STEP) {
         const uint8_t *anchor = record.data + from.in_record + ahead;
         const bool is_in_place = ahead + ANCHOR_BYTES <= window && memcmp(start + ahead, anchor, ANCHOR_BYTES) == 0;
         const uint8_t *found = is_in_place ? start + ahead : may_move ? search(start, window, anchor) : NULL;
