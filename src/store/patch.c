@@ -6,8 +6,6 @@
 /* After a difference, the two versions count as equal again where ANCHOR_BYTES match. That place is looked for only
  * within SEARCH_BYTES, which bounds the time for unrelated versions. */
 enum { ANCHOR_BYTES = 12, SEARCH_BYTES = 256, SEARCH_STEP = 8 };
-/* A shorter rest is usually the new value itself, and costs less to log than to search for. */
-enum { SEARCHED_REST_BYTES_MIN = 160 };
 
 struct match {
     size_t in_record;
@@ -50,16 +48,14 @@ static const uint8_t *search(const uint8_t *start, size_t window, const uint8_t 
 }
 
 /* Most changes overwrite bytes in place, so the first attempt assumes that nothing has moved. A search costs
- * far more, so that attempt goes the whole way if the rest of both versions has the same size. A search doubles its
- * steps, because a match is extended backwards to where it begins. */
+ * far more, so that attempt goes the whole way if the rest of both versions has the same size. */
 static bool find_anchor(struct view base, struct view record, struct match from, bool may_move, struct match *ret) {
     const size_t window = min_u64(base.size - from.in_base, 2 * SEARCH_BYTES);
     const bool keeps_size = record.size - from.in_record == base.size - from.in_base;
     const size_t reach =
         min_u64(record.size - from.in_record, may_move || keeps_size ? SEARCH_BYTES : SEARCH_BYTES / 4);
     const uint8_t *start = base.data + from.in_base;
-    for (size_t ahead = 0; ahead + ANCHOR_BYTES <= reach;
-         ahead += may_move ? max_u64(ahead, SEARCH_STEP) : SEARCH_STEP) {
+    for (size_t ahead = 0; ahead + ANCHOR_BYTES <= reach; ahead += SEARCH_STEP) {
         const uint8_t *anchor = record.data + from.in_record + ahead;
         const bool is_in_place = ahead + ANCHOR_BYTES <= window && memcmp(start + ahead, anchor, ANCHOR_BYTES) == 0;
         const uint8_t *found = is_in_place ? start + ahead : may_move ? search(start, window, anchor) : NULL;
@@ -90,8 +86,7 @@ bool patch_make(struct buffer *patch, struct view base, struct view record) {
     record.size -= tail;
     struct match done = {0};
     struct match next;
-    while (find_anchor(base, record, done, false, &next) ||
-           (record.size - done.in_record > SEARCHED_REST_BYTES_MIN && find_anchor(base, record, done, true, &next))) {
+    while (find_anchor(base, record, done, false, &next) || find_anchor(base, record, done, true, &next)) {
         next.size = common_prefix(base.data + next.in_base, record.data + next.in_record,
                                   min_u64(base.size - next.in_base, record.size - next.in_record));
         write_step(patch, record, done.in_record, next);
