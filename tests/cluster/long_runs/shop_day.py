@@ -1,8 +1,8 @@
 """A day at a shop, as fast as the machine can, with the shipped settings and default keys and tables.
 
-A checkout reads its session, adds to its cart, tries to lock its item's stock, takes an order number, queues a job, works
-off another, and writes its order into a table with a global index. Meanwhile, one at a time, a node is killed, a link is
-cut, a node joins and a backup runs. The clients use the two nodes that stay up, and retry nothing."""
+A checkout reads its session, adds to its cart, tries to lock its item's stock, takes an order number, queues a job,
+works off another, and writes its order into a table with a global index. Meanwhile, one at a time, a node is killed, a
+link is cut, a node joins and a backup runs. The clients use the two nodes that stay up, and retry nothing."""
 
 import collections
 import contextlib
@@ -92,7 +92,8 @@ class Shop:
         assert stored == self.carts, "a cart is wrong"
 
         def count(**fields):
-            return sum(page["Count"] for page in Client(node).pages("Scan", TableName="orders", Select="COUNT", **fields))
+            pages = Client(node).pages("Scan", TableName="orders", Select="COUNT", **fields)
+            return sum(page["Count"] for page in pages)
 
         assert count(ConsistentRead=True) == self.begun
         eventually(lambda: count(IndexName="by-customer") == self.begun, LONG_SECONDS, "the index has every order")
