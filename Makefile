@@ -188,7 +188,7 @@ help:
 	@echo "  make screenshots      take new screenshots of the status page for the manual"
 	@echo
 	@echo "Longer tests:"
-	@echo "  make test-long        run what a release must also pass: MSan, long seeds, planted bugs, all lint, upgrades"
+	@echo "  make test-long        run what a release must also pass: MSan, TSan, long seeds, planted bugs, lint, upgrades"
 	@echo "  make sim              run SEEDS=$(SEEDS) simulations from seed FROM=$(FROM), or for a time with FOR=10m"
 	@echo "  make fuzz             fuzz each target for FUZZ_SECONDS=$(FUZZ_SECONDS)"
 	@echo "  make soak             run real nodes under random faults, then under all features at once, for SOAK_SECONDS=$(SOAK_SECONDS) each"
