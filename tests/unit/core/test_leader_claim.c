@@ -97,6 +97,14 @@ static void saturation_is_borne_if_spreading_is_slower(void **) {
     assert_int_equal(run(&claim, 1000, load(2000, 0), saturated(1000)), 1);
 }
 
+static void a_pause_ends_what_a_bulk_load_has_shown(void **) {
+    struct leader_claim claim = {0};
+    assert_int_equal(run(&claim, 30, load(12000, 0), saturated(9000)), 2);
+    assert_int_equal(repeat(&claim, 1, load(0, 0)) + repeat(&claim, 100, load(12000, 0)), 0);
+    assert_int_equal(repeat(&claim, 4, load(0, 0)), 0);
+    assert_int_equal(repeat(&claim, 4, load(20000, 0)), 1);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_claim_needs_two_thirds_and_lasts_to_a_half),
@@ -106,6 +114,7 @@ int main(void) {
         cmocka_unit_test(an_unfit_node_ends_its_claim_at_once),
         cmocka_unit_test(saturation_spreads_the_leaders_while_that_helps),
         cmocka_unit_test(saturation_is_borne_if_spreading_is_slower),
+        cmocka_unit_test(a_pause_ends_what_a_bulk_load_has_shown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

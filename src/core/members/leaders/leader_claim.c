@@ -9,6 +9,8 @@ enum {
     SATURATED_WINDOWS_MAX = 6,
     TRIAL_WINDOWS = 20,
     CAPACITY_WINDOWS = 10 * 60 * 1000 / CLAIM_WINDOW_MS, /* the clients may have changed their requests by then */
+    /* A pause ends a load. The next one may have cheaper requests, as an application has after an import. */
+    QUIET_WINDOW_AGE = CAPACITY_WINDOWS / 4,
 };
 
 static bool is_quiet(const struct claim_window *window) {
@@ -68,8 +70,9 @@ static enum claim_change observe_with_claim(struct leader_claim *claim, const st
 
 enum claim_change leader_claim_observe(struct leader_claim *claim, const struct claim_window *window) {
     const bool was_active = claim->is_active;
-    if (claim->capacity != 0 && ++claim->capacity_age > CAPACITY_WINDOWS) {
-        claim->capacity = 0;
+    if (claim->capacity != 0) {
+        claim->capacity_age += is_quiet(window) ? QUIET_WINDOW_AGE : 1;
+        claim->capacity = claim->capacity_age > CAPACITY_WINDOWS ? 0 : claim->capacity;
     }
     if (!window->is_fit) {
         *claim = (struct leader_claim){.capacity = claim->capacity, .capacity_age = claim->capacity_age};
