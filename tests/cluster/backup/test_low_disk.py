@@ -76,9 +76,9 @@ class Machine:
         self.disk_does(f"free {(self.reserve - 16 * MIB) >> 10}")
         wait_until(lambda: self.room() == 0, "no room")
 
-    def add_table(self):
+    def add_table(self, count=COUNT):
         self.client.create("files", ["id"], {"id": "N"}, buckets=1)
-        self.client.put_all("files", [item(id=i, value=value()) for i in range(COUNT)])
+        self.client.put_all("files", [item(id=i, value=value()) for i in range(count)])
 
     def add_keys(self):
         assert set(replies(self.node, [encode("SET", i, value()) for i in range(COUNT)])) == {"OK"}
@@ -142,7 +142,7 @@ def test_a_stopped_export_leaves_no_backup():
 
 def test_a_restore_that_does_not_fit_changes_nothing():
     with new_machine() as machine:
-        machine.add_table()
+        machine.add_table(2 * COUNT)  # far above the room, which grows by megabytes if garbage is collected late
         machine.add_keys()
         machine.node.ask_all([("HSET", "hash", i, value()) for i in range(COUNT)])  # replacing it takes a copy
         assert gramme("backup", machine.address, "--to", machine.folder).returncode == 0
@@ -152,8 +152,9 @@ def test_a_restore_that_does_not_fit_changes_nothing():
         machine.node.ask("DEL", 7)
         machine.leave_room(4 * MIB)
         for options in (["--table", "files", "--replace"], ["--database", 0, "--replace"]):
+            room = machine.room()
             missing = machine.restore(*options)
-            assert missing == ["no-space"], (options, missing, machine.room())
+            assert missing == ["no-space"], (options, missing, room, machine.room())
         assert machine.table()["TableId"] == before and machine.node.ask("EXISTS", 7) == 0
         assert machine.restore() == [] and machine.node.ask("EXISTS", 7) == 1
         machine.node.ask("DEL", 7)
