@@ -395,8 +395,8 @@ static bool link_take_membership(struct shard *shard, struct link *link, const s
 
 /* ---- knocks ---- */
 
-/* What is known of the knocker is not what it says: it lost its disk, its clock was set back, and it does not know what
- * it told before. Told so, it writes its record anew (members/gossip/gossip.h), and knocks again. */
+/* The caller's record contradicts the known one, because the caller has lost its disk and its clock was set back. Once
+ * it learns that, it writes a newer record (members/gossip/gossip.h), and connects again. */
 static void link_contradict(struct shard *shard, struct link *link) {
     link_wake(shard, link);
     records_tell(shard, link->knocker->member, &link->output);

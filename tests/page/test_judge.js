@@ -10,7 +10,7 @@ import {spaceObstacles} from '../../src/server/monitor/page/space.js';
  * @param {string} name
  * @param {string} severity
  */
-function finding(name, severity, member = '', words = `has ${name}: mend it`) {
+function finding(name, severity, member = '', words = `has ${name}: repair it`) {
     return {name, severity, member, peer: '', text: `${member || 'the cluster'} ${words}`};
 }
 
@@ -85,7 +85,7 @@ const tests = {
             finding('storage-full', 'warning', 'c'), finding('storage-full', 'warning', 'b'), finding('data-lost', 'critical'));
         state.finding_ages_ms = [0, 0, 5000, state.node.uptime_ms - 1000, 0];
         const {sentence, advice, cause, effects, others, showsOthers} = judge(state, 0);
-        assert.deepEqual([sentence, advice, cause.isFromStart], ['Each of b and c has storage-full.', ['For each: mend it.'], true]);
+        assert.deepEqual([sentence, advice, cause.isFromStart], ['Each of b and c has storage-full.', ['For each: repair it.'], true]);
         assert.deepEqual([names(effects), names(others), showsOthers], [['requests-failing'], ['data-lost', 'backup-overdue'], true]);
     },
     'a node that lacks some partitions estimates the keys'() {

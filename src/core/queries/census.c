@@ -689,7 +689,7 @@ static struct round_plan plan_round(struct shard *shard, struct census *census, 
     return plan;
 }
 
-/* Asks whoever is needed; puts the answers together when nobody is. */
+/* Asks the replicas that are still needed, or combines the answers if there are none. */
 static void go_on(struct shard *shard, struct census *census) {
     const bool is_first = census->waiting == 0 && buffer_size(&census->answers) == 0;
     const struct tallies tallies = tallies_of(shard, census);

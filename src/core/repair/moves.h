@@ -19,7 +19,7 @@
  *
  * Members tell how far they are in reports, which a node's shards mail to its first one, and which stand in the
  * members' records (members/membership/advance.h, members/gossip/member_records.h). What holds: a report of a version
- * speaks for all shards of a node and is durable before it leaves; whoever proposes the next phase has the reports of
+ * speaks for all shards of a node and is durable before it leaves; the proposer of the next phase has the reports of
  * all awaited members; a member that was excused (declared dead) is not awaited, and nothing that it says counts. What
  * was checked of this is in models/. */
 #ifndef GRAMME_CORE_REPAIR_MOVES_H

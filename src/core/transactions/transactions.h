@@ -21,7 +21,7 @@
  * A command that runs alone and writes a large collection has a transfer (transfer.h) between its run and its SETTLE.
  *
  * No transaction runs on keys of which some may have been read or stamped before a flush, and others after it
- * (members/settings/flush.h): it begins anew.
+ * (members/settings/flush.h): it starts again.
  *
  * What holds: nothing is written before all keys are held at one time; so transactions, scripts and all commands that
  * read before they write run as if one after the other, as long as the nodes agree which owner of a key is the first in

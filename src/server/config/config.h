@@ -151,10 +151,9 @@ struct config {
     bool insecure_bind;
     bool debug_commands;
     enum config_empty_folder empty_folder;
-    bool
-        accepts_older_data; /* its folder, though others remember a later one of this node (members/gossip/witness.h) */
-    struct buffer users;    /* sized names, and sized rules of each, as they were said; owned */
-    struct buffer password; /* the same of `default`, by requirepass */
+    bool accepts_older_data;          /* although other nodes remember a later data folder (members/gossip/witness.h) */
+    struct buffer users;              /* sized names, and sized rules of each, as they were said; owned */
+    struct buffer password;           /* the same of `default`, by requirepass */
     bool is_set[CONFIG_SETTINGS_MAX]; /* whether the file has each setting (server/config/settings.c) */
     bool from_environment[CONFIG_SETTINGS_MAX];
 };

@@ -238,8 +238,7 @@ static const struct description network[] = {
     {"sentinel-names", .syntax = "sentinel-names NAME[,NAME...]", .default_text = "`mymaster`",
      .text = "The master names that `SENTINEL MASTERS` lists and that `+switch-master` always announces. Add the names "
              "that your [Sentinel clients](../guide/connect.md#sentinel-clients) use, on all nodes. With this setting, "
-             "`ROLE` is "
-             "`slave` for all clients, except on the entry node."},
+             "`ROLE` is `slave` for all clients, except on the entry node."},
     {"ordering",
      .text =
          "How closely the [order of commands](../guarantees.md#like-one-redis-server) follows one Redis server. `bulk` "
@@ -248,8 +247,7 @@ static const struct description network[] = {
          "wait for a commit. Give all nodes the same value."},
     {"notify-keyspace-events",
      .text = "Which [keyspace notifications](../guide/cache.md#keyspace-notifications) are published. Give all nodes "
-             "the same value. "
-             "`CONFIG SET` changes it for the whole cluster, and from then on overrides the files."},
+             "the same value. `CONFIG SET` changes it for the whole cluster, and from then on overrides the files."},
     {0},
 };
 
