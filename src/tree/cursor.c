@@ -100,7 +100,7 @@ static bool find(struct tree_path *path, struct view key, struct node_position *
         return path_find(path, key, ret_position);
     }
     const struct tree_lookup *lookup = path->tree->lookup;
-    memcpy(path->steps, lookup->path.steps, (path->top + 1) * sizeof(struct tree_step));
+    memcpy(path->steps, lookup->path->steps, (path->top + 1) * sizeof(struct tree_step));
     *ret_position = lookup->position;
     return true;
 }
@@ -150,6 +150,25 @@ static bool descend_to_rank(struct tree_path *path, uint32_t level, bool skips_f
     return level < path->top && path_damaged(path, level);
 }
 
+/* If so, an entry's rank is its place in the path's leaf, and no value has to be decoded to find it. */
+static bool counts_every_entry(const struct tree_path *path, bool skips_flagged) {
+    struct node_entry entry;
+    struct pointer pointer;
+    if (path->tree->measure == NULL) {
+        return true;
+    }
+    return path->top > 0 && node_read(path_bytes(path, 1), path->steps[1].offset, &entry) &&
+           pointer_decode(entry.value, true, &pointer) && pointer.summary.hidden == 0 &&
+           (!skips_flagged || pointer.summary.flagged == 0);
+}
+
+static bool count_entry(struct tree_cursor *cursor, struct view value, bool skips_flagged, uint64_t *ret_count) {
+    struct tree_summary summary;
+    const bool is_valid = tree_measure_entry(cursor->path.tree, key_buffer_view(&cursor->buffer), value, &summary);
+    *ret_count = summary.count - (skips_flagged ? summary.flagged : 0);
+    return is_valid;
+}
+
 static bool seek_rank(struct tree_cursor *cursor, struct tree *tree, bool skips_flagged, uint64_t rank) {
     struct tree_path *path = &cursor->path;
     if (!start(cursor, tree)) {
@@ -160,20 +179,20 @@ static bool seek_rank(struct tree_cursor *cursor, struct tree *tree, bool skips_
             return false;
         }
     }
+    const bool counts_all = counts_every_entry(path, skips_flagged);
     struct node_entry entry;
     for (size_t at = NODE_HEADER_BYTES; at < path_bytes(path, 0).size; at = entry.end) {
-        struct tree_summary summary;
+        uint64_t count = 1;
         if (!read_next(cursor, at, &entry)) {
             return false;
         }
-        if (!tree_measure_entry(tree, key_buffer_view(&cursor->buffer), entry.value, &summary)) {
+        if (!counts_all && !count_entry(cursor, entry.value, skips_flagged, &count)) {
             return path_damaged(path, 0);
         }
-        summary.count -= skips_flagged ? summary.flagged : 0;
-        if (rank < summary.count) {
+        if (rank < count) {
             return publish(cursor, at, &entry);
         }
-        rank -= summary.count;
+        rank -= count;
     }
     return path->top > 0 && path_damaged(path, 0);
 }

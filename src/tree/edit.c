@@ -111,9 +111,10 @@ static bool look_up_for_edit(struct tree *tree, struct view key) {
 
 static void put(struct tree *tree, struct view key, struct view value) {
     struct arena *arena = tree->forest->arena;
-    struct tree_path *path = &tree->lookup->path;
+    const bool has_leaf = look_up_for_edit(tree, key);
+    struct tree_path *path = tree->lookup->path;
     const struct node_position *position = &tree->lookup->position;
-    if (!look_up_for_edit(tree, key)) {
+    if (!has_leaf) {
         if (tree->forest->status == FOREST_COMPLETE) {
             node_reset(tree->root, 0, key, value, arena);
             path_start(path, tree);
@@ -142,16 +143,17 @@ void tree_put(struct tree *tree, struct view key, struct view value) {
     put(tree, key, value);
     if (tree->forest->reshapes == reshapes && tree->forest->status == FOREST_COMPLETE) {
         lookup->position.is_exact = true;
-        lookup->leaf_bytes = path_bytes(&lookup->path, 0).size;
+        lookup->leaf_bytes = path_bytes(lookup->path, 0).size;
     }
 }
 
 bool tree_remove(struct tree *tree, struct view key) {
-    struct tree_path *path = &tree->lookup->path;
+    const bool has_leaf = look_up_for_edit(tree, key);
+    struct tree_path *path = tree->lookup->path;
     const struct node_position *position = &tree->lookup->position;
     struct node_entry old;
     struct summary_change change;
-    if (!look_up_for_edit(tree, key) || !position->is_exact || !read_found(path, key, &old, &change.removed)) {
+    if (!has_leaf || !position->is_exact || !read_found(path, key, &old, &change.removed)) {
         return false;
     }
     if (!node_remove(path->steps[0].node, position->offset, old.end, tree->forest->arena)) {

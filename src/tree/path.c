@@ -96,7 +96,7 @@ bool path_find(struct tree_path *path, struct view key, struct node_position *re
 /* The leaf can only have changed if a damaged pointer makes another tree share it. */
 static bool has_path(const struct tree *tree) {
     const struct tree_lookup *lookup = tree->lookup;
-    return lookup->leaf_bytes > 0 && lookup->leaf_bytes == path_bytes(&lookup->path, 0).size &&
+    return lookup->leaf_bytes > 0 && lookup->leaf_bytes == path_bytes(lookup->path, 0).size &&
            tree->forest->status == FOREST_COMPLETE;
 }
 
@@ -128,21 +128,24 @@ static bool find_in_leaf(struct tree_path *path, struct view key, struct node_po
 
 bool tree_look_up(struct tree *tree, struct view key) {
     struct tree_lookup *lookup = tree->lookup;
-    lookup->path.tree = tree;
+    if (lookup->path == NULL) {
+        lookup->path = ARENA_ARRAY(tree->forest->arena, struct tree_path, 1);
+    }
+    lookup->path->tree = tree;
     if (tree_remembers(tree, key)) {
         return true;
     }
-    const struct tree_node *last_leaf = has_path(tree) ? lookup->path.steps[0].node : NULL;
+    const struct tree_node *last_leaf = has_path(tree) ? lookup->path->steps[0].node : NULL;
     lookup->key.size = 0;
-    if (last_leaf != NULL && lookup->is_in_run && find_in_leaf(&lookup->path, key, &lookup->position)) {
+    if (last_leaf != NULL && lookup->is_in_run && find_in_leaf(lookup->path, key, &lookup->position)) {
         return true;
     }
     lookup->leaf_bytes = 0;
-    if (!path_start(&lookup->path, tree) || !path_find(&lookup->path, key, &lookup->position)) {
+    if (!path_start(lookup->path, tree) || !path_find(lookup->path, key, &lookup->position)) {
         return false;
     }
-    lookup->is_in_run = last_leaf == NULL ? lookup->is_in_run : last_leaf == lookup->path.steps[0].node;
-    lookup->leaf_bytes = path_bytes(&lookup->path, 0).size;
+    lookup->is_in_run = last_leaf == NULL ? lookup->is_in_run : last_leaf == lookup->path->steps[0].node;
+    lookup->leaf_bytes = path_bytes(lookup->path, 0).size;
     ENSURE(lookup->leaf_bytes > 0);
     return true;
 }

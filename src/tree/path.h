@@ -25,7 +25,7 @@ struct tree_lookup {
     bool is_in_run;        /* the last two searches ended in one leaf, so the next one tries that leaf first */
     struct key_buffer key; /* empty: the position must not be reused */
     struct node_position position;
-    struct tree_path path;
+    struct tree_path *path; /* NULL until the first search, because it is large and most trees are empty */
 };
 
 /* The entries of one node that overlap a range. */

@@ -9,9 +9,7 @@ void tree_open(struct tree *tree, struct forest *forest, struct view root, tree_
     struct tree_node *node = ARENA_ARRAY(forest->arena, struct tree_node, 1);
     *node = (struct tree_node){.bytes = root};
     struct tree_lookup *lookup = ARENA_ARRAY(forest->arena, struct tree_lookup, 1);
-    lookup->leaf_bytes = 0;
-    lookup->is_in_run = false;
-    lookup->key = (struct key_buffer){0};
+    *lookup = (struct tree_lookup){0};
     *tree = (struct tree){.forest = forest, .measure = measure, .context = context, .root = node, .lookup = lookup};
 }
 
@@ -33,7 +31,7 @@ bool tree_get(struct tree *tree, struct view key, struct view *ret_value) {
     if (key.size == 0 || !tree_look_up(tree, key)) {
         return false;
     }
-    struct tree_node *leaf = lookup->path.steps[0].node;
+    struct tree_node *leaf = lookup->path->steps[0].node;
     if (lookup->key.size == 0) {
         key_buffer_advance(&lookup->key, &(struct node_entry){.suffix = key}, tree->forest->arena);
     }

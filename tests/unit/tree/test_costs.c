@@ -258,11 +258,13 @@ static void test_depth_is_logarithmic(void **state) {
 static size_t is_searched_from_root(struct tree *tree, uint64_t number) {
     struct number_key key;
     struct view value;
-    tree->lookup->path.visited = SIZE_MAX;
+    if (tree->lookup->path != NULL) {
+        tree->lookup->path->visited = SIZE_MAX;
+    }
     if (!tree_get(tree, number_key(&key, 1, number), &value)) {
         tree_put(tree, number_key(&key, 1, number), VIEW("some value"));
     }
-    return tree->lookup->path.visited != SIZE_MAX;
+    return tree->lookup->path->visited != SIZE_MAX;
 }
 
 /* The first pass appends even numbers, the second finds them, and the third fills the gaps, also between two leaves. */
@@ -282,6 +284,33 @@ static void test_neighbouring_keys_share_a_path(void **state) {
     rig_release(&rig);
 }
 
+static size_t measured_entries;
+
+static bool count_and_measure(const void *context, struct view key, struct view value, struct tree_summary *summary) {
+    measured_entries++;
+    return rig_measure(context, key, value, summary);
+}
+
+static void test_a_seek_by_rank_decodes_values_only_beside_a_hidden_entry(void **state) {
+    (void)state;
+    struct rig rig;
+    struct number_key key;
+    struct tree_cursor cursor;
+    rig_init(&rig, normal_limits);
+    for (uint64_t i = 0; i < ENTRIES; i++) {
+        put_number(&rig, 1, i);
+    }
+    tree_put(&rig.trees[MEASURED], number_key(&key, 1, 0), VIEW("hidden"));
+    rig.trees[MEASURED].measure = count_and_measure;
+    assert_true(tree_seek_rank(&cursor, &rig.trees[MEASURED], ENTRIES - 2));
+    assert_true(view_equal(cursor.key, number_key(&key, 1, ENTRIES - 1)));
+    assert_int_equal(measured_entries, 0);
+    assert_true(tree_seek_rank(&cursor, &rig.trees[MEASURED], 0));
+    assert_true(view_equal(cursor.key, number_key(&key, 1, 1)));
+    assert_int_equal(measured_entries, 2);
+    rig_release(&rig);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_queues_fill_their_leaves),
@@ -295,6 +324,7 @@ int main(void) {
         cmocka_unit_test(test_long_keys_keep_the_tree_shallow),
         cmocka_unit_test(test_depth_is_logarithmic),
         cmocka_unit_test(test_neighbouring_keys_share_a_path),
+        cmocka_unit_test(test_a_seek_by_rank_decodes_values_only_beside_a_hidden_entry),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
