@@ -458,6 +458,14 @@ static void loop_flush_early(struct loop *loop) {
     }
 }
 
+/* A transaction is answered before its leader merges it. A client that is alone need not wait for that work. */
+static void loop_answer_early(struct loop *loop) {
+    const struct list_node *first = list_first(&loop->dirty);
+    if (first != NULL && CONTAINER_OF(first, const struct connection, dirty)->link == NULL) {
+        loop_flush_early(loop);
+    }
+}
+
 static void loop_account_memory(struct loop *loop) {
     struct memory_budget *budget = &loop->node->memory_budget;
     (void)memory_budget_report(budget, MEMORY_FOR_BACKLOG, &loop->unwritten, store_unwritten_bytes(loop->store));
@@ -476,6 +484,7 @@ static void loop_turn(struct loop *loop) {
         loop->has_work = false;
         (void)loop_drain_store(loop);
         if (shard_awaits_end_of_turn(loop->shard)) {
+            loop_answer_early(loop);
             shard_end_turn(loop->shard, loop_step(loop));
         }
         loop_flush_early(loop);
