@@ -124,6 +124,7 @@ struct transaction {
     struct transaction_run *run; /* or NULL */
     enum transaction_guesses guesses;
     uint32_t rehearsals;      /* in this attempt */
+    bool has_waited_in_run;   /* for a lock, so it rehearses to find further keys */
     bool has_missed_own_node; /* so its runs use only the lock holders' trees */
     struct lock_leases leases;
     struct snapshot snapshot;
@@ -151,7 +152,8 @@ struct transaction {
     bool is_mixed;         /* another key has a different consistency or home, so it must be refused */
     bool meets_switch;     /* a key's keyspace is switching, so keys that seem mixed may not be */
     bool is_in_doubt;
-    uint8_t regions; /* in which it has locked or written keys, as in `struct result` */
+    bool is_forwarded; /* by another node, or one of its group is */
+    uint8_t regions;   /* in which it has locked or written keys, as in `struct result` */
     struct key_filter no_ops;
     uint64_t sole_holders;
     struct list_node *unconfirmed; /* the first key that may await other regions, or NULL */

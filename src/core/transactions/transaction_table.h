@@ -32,7 +32,7 @@ struct transactions {
     struct contended_key contended[CONTENDED_KEYS];
     struct buffer encoded;
     size_t snapshot_bytes; /* of the keys that all snapshots have read */
-    uint64_t commits, begun, begun_anew, transfers, node_requests, snapshots, failed_snapshots;
+    uint64_t commits, begun, begun_anew, transfers, node_requests, rehearsals, snapshots, failed_snapshots;
 };
 
 #endif

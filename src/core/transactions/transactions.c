@@ -11,12 +11,14 @@
 #include "coordinator/regions/write_scope.h"
 #include "links/lane.h"
 #include "links/notifications.h"
+#include "members/leaders/preferred_leader.h"
 #include "members/settings/flush.h"
 #include "replica/collections/tree_nodes.h"
 #include "shared/deadline.h"
 #include "shared/kept_operation.h"
 #include "shared/shard_state.h"
 #include "transactions/commit/commit_pause.h"
+#include "transactions/commit/transaction_receipts.h"
 #include "transactions/lock_leases.h"
 #include "transactions/no_op_keys.h"
 #include "transactions/execution/runners.h"
@@ -92,9 +94,24 @@ void transactions_release(struct shard *shard) {
 
 /* ---- locking ---- */
 
+static struct transaction_key *first_key(const struct transaction *transaction) {
+    return CONTAINER_OF(list_first(&transaction->keys), struct transaction_key, link);
+}
+
+/* The router has counted a client's transaction once, for its first key. Each further partition has a leader of its
+ * own, and so costs as much forwarding as a request. */
+static void count_for_claim(struct shard *shard, const struct transaction_key *key) {
+    const struct transaction *transaction = key->transaction;
+    if (!transaction->is_forwarded && key->first_in_partition == key && key != first_key(transaction) &&
+        region_choose_for_lock(shard, blob_view(&key->name)) == shard->ring) {
+        preferred_leader_count(shard, key->partition);
+    }
+}
+
 /* A transfer moves the transaction's end far on, but no wait for a lock takes longer than one deadline. */
 static void ask(struct shard *shard, struct transaction_key *key, bool may_wait) {
     struct transaction *transaction = key->transaction;
+    count_for_claim(shard, key);
     if (transaction_is_snapshot(transaction)) {
         snapshot_read_key(shard, key);
         return;
@@ -126,10 +143,6 @@ static void ask(struct shard *shard, struct transaction_key *key, bool may_wait)
 static bool has_more_declared(const struct transaction *transaction) {
     const struct declared_keys *declared = &transaction->declared;
     return declared->added < declared->message.key_count + declared->message.watched_count;
-}
-
-static struct transaction_key *first_key(const struct transaction *transaction) {
-    return CONTAINER_OF(list_first(&transaction->keys), struct transaction_key, link);
 }
 
 bool transactions_collide_on(const struct shard *shard, struct view key) {
@@ -614,6 +627,7 @@ static void go_on_locking(struct shard *shard, struct transaction *transaction, 
     if ((transaction->unasked != NULL || has_more_declared(transaction)) &&
         !transaction_run_is_rehearsal(transaction)) {
         ask_next_keys(shard, transaction);
+        transaction->has_waited_in_run |= transaction->run != NULL && transaction->awaited > 0;
     } else {
         run(shard, transaction, slice_end_ns);
     }
@@ -866,6 +880,7 @@ static struct transaction *transaction_new(struct shard *shard, const struct ope
     struct transaction *transaction = pool_take(&shard->transactions->pool);
     transaction->origin = *origin;
     transaction->bytes = operation_keep(shard, operation, &transaction->operation);
+    transaction->is_forwarded = transaction_attempted_operation(transaction) != NULL;
     list_init(&transaction->keys);
     list_init(&transaction->questions);
     list_push_back(&shard->transactions->all, &transaction->all);
@@ -926,6 +941,7 @@ uint64_t transactions_oldest_label(const struct shard *shard) {
 void transactions_figures(const struct shard *shard, const struct figure_list *list) {
     figure_count(list, VIEW("gramme_transactions"), shard->transactions->begun);
     figure_count(list, VIEW("gramme_transactions_begun_anew"), shard->transactions->begun_anew);
+    figure_count(list, VIEW("gramme_transaction_rehearsals"), shard->transactions->rehearsals);
     figure_count(list, VIEW("gramme_transaction_snapshots"), shard->transactions->snapshots);
     figure_count(list, VIEW("gramme_transaction_snapshots_failed"), shard->transactions->failed_snapshots);
     figure_count(list, VIEW("gramme_collection_node_requests"), shard->transactions->node_requests);

@@ -1,6 +1,7 @@
 #include "transactions/execution/transaction_run.h"
 
 #include "base/pacer.h"
+#include "consensus/terms.h"
 #include "routing/router.h"
 #include "replica/collections/collection_parts.h"
 #include "shared/shard_state.h"
@@ -95,6 +96,12 @@ static bool may_rehearse(const struct transaction_run *run) {
            is_cheap_to_repeat(run);
 }
 
+/* Such a lock is granted within this step, unless the key is busy or on the disk. That costs less than a second run. */
+static bool can_lock_at_once(const struct transaction_run *run, const struct transaction_key *key) {
+    return !is_rehearsal(run) && !run->transaction->has_waited_in_run && !transaction_is_snapshot(run->transaction) &&
+           leader_is_current(run->shard, key->partition);
+}
+
 /* Stands for the answer of a lock holder. Its version never leaves the rehearsal. */
 static struct held_message guess_lock(struct transaction_run *run, const struct transaction_key *key,
                                       struct object *ret_object) {
@@ -172,7 +179,7 @@ static struct used_key *use_key(struct transaction_run *run, struct transaction_
 static struct execution_key *find_key(void *self, struct view name) {
     struct transaction_run *run = self;
     struct transaction_key *key = transaction_keys_add(run->shard, run->transaction, &run->transaction->keys, name);
-    if (key->state != KEY_HELD && key->used == NULL && !may_rehearse(run)) {
+    if (key->state != KEY_HELD && key->used == NULL && (can_lock_at_once(run, key) || !may_rehearse(run))) {
         return NULL;
     }
     key->used = key->used != NULL ? key->used : use_key(run, key);
@@ -280,6 +287,7 @@ static void run_job(void *argument) {
     bool is_done = execution_run_program(&run->runner->execution) == EXECUTION_DONE;
     if (is_rehearsal(run)) {
         run->transaction->rehearsals++;
+        run->shard->transactions->rehearsals++;
         run->state = RUN_MUST_REPEAT;
     }
     is_done = is_done && run->state == RUN_SUSPENDED && (awaits_transfer(run) || prepare_commit(run));

@@ -2,10 +2,11 @@
  * not locked yet, misses a tree node, asks the cluster something, or has used up its time slice. After its last command
  * it prepares the commit of each changed key (transaction_commit.h).
  *
- * A script would need a round of locking for each undeclared key. So at the first one, its run goes on as a *rehearsal*
- * on this shard's unlocked copies, and takes other keys for absent (Calvin, SIGMOD 2012, calls that a reconnaissance
- * query). The transaction locks all keys that the rehearsal has used, and repeats the run. After a few wrong guesses it
- * locks key by key. Invariant: nothing of a rehearsal is written or answered.
+ * A script locks an undeclared key at once if this shard leads it. Any other would need a round trip, so at the first
+ * one, the run goes on as a *rehearsal* on this shard's unlocked copies, and takes other keys for absent (Calvin,
+ * SIGMOD 2012, calls that a reconnaissance query). The transaction locks all keys that the rehearsal has used, and
+ * repeats the run. After a few wrong guesses it locks key by key. Invariant: nothing of a rehearsal is written or
+ * answered.
  *
  * The run only notes what it lacks. Requests are sent from the shard's own stack, because an answer can come at once
  * and start other scripts. */
