@@ -87,3 +87,30 @@ const char *summary_check_expired_counts(struct node *node) {
     }
     return NULL;
 }
+
+static void count_if_unflushed(void *self, struct node *node, bool is_hint, struct view key,
+                               const struct object *object) {
+    uint32_t *counts = self;
+    const struct partition partition = ring_partition_of_key(node->cluster->ring, key);
+    struct object left;
+    if (!is_hint && !key_is_internal(key) && floor_leaves(shard_of(node, partition), key, object, &left)) {
+        counts[partition.value * DATABASE_COUNT + database_of_key(key)] += object_is_key(&left) ? 1 : 0;
+    }
+}
+
+const char *summary_check_unflushed_counts(struct node *node) {
+    struct arena *arena = &node->cluster->world->scratch;
+    const size_t cells = (size_t)ring_partition_count(node->cluster->ring) * DATABASE_COUNT;
+    uint32_t *counts = ARENA_ZEROED(arena, uint32_t, cells);
+    final_each_object(node, arena, count_if_unflushed, counts);
+    for (size_t i = 0; i < cells; i++) {
+        const struct partition partition = {(uint16_t)(i / DATABASE_COUNT)};
+        const struct shard *shard = shard_of(node, partition);
+        const struct unflushed_keys count = trees_count_unflushed(shard, partition, (uint8_t)(i % DATABASE_COUNT));
+        const bool is_ingesting = shard->trees->suspensions[partition.value] > 0;
+        if (floor_is_mixed(&shard->floor) && count.is_known && count.keys != counts[i] && !is_ingesting) {
+            return "has miscounted the keys that a flush has left";
+        }
+    }
+    return NULL;
+}

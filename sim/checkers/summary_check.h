@@ -11,5 +11,6 @@ void summary_disturb_log(struct node *node);
 const char *summary_check_start(struct node *node);
 /* When everything that the node has written is on its disk. */
 const char *summary_check_expired_counts(struct node *node);
+const char *summary_check_unflushed_counts(struct node *node);
 
 #endif

@@ -842,6 +842,7 @@ void node_stop(struct node *node) {
     bool is_all_stored = node_drain(node);
     if (is_all_stored && node->cluster->watch_summary != NULL) {
         node->cluster->watch_summary(node->cluster->watcher, node, summary_check_expired_counts(node));
+        node->cluster->watch_summary(node->cluster->watcher, node, summary_check_unflushed_counts(node));
     }
     memory_leaf_sync(node->leaf);
     /* A store that has failed can't be stopped cleanly: the next start finds no mark, and knows. */

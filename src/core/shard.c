@@ -291,6 +291,7 @@ static struct shard_calls calls_up(void) {
                                 .is_key_held = coordinator_key_is_held,
                                 .log_may_be_ahead = open_log_may_be_ahead,
                                 .write_upkeep = coordinator_write_upkeep,
+                                .flushed = trees_note_flush,
                                 .keyspaces_changed = keyspaces_changed,
                                 .switch_has_reached = equalizing_has_reached,
                                 .depose_member = leader_answers_depose,

@@ -198,6 +198,7 @@ bool object_is_key(const struct object *object);
 /* The same, and when the last of its values expires; 0: never. */
 struct key_life {
     bool is_key;
+    bool is_flushed; /* it is stored as a key, but a flush has removed that key; object_life() cannot know this */
     uint64_t expires_at_ms;
 };
 struct key_life object_life(const struct object *object);

@@ -8,7 +8,6 @@
 #include "replica/sync/trees.h"
 #include "ring/database.h"
 #include "shared/hash_tree.h"
-#include "shared/cleanup.h"
 #include "shared/shard_state.h"
 #include "version/shown.h"
 #include "consensus/acceptor.h"
@@ -278,17 +277,11 @@ static bool is_empty(const struct hash_tree *tree) {
 }
 
 static bool count_by_tree(struct shard *shard, struct listing_request *request, struct partition partition) {
-    uint64_t keys = 0;
-    if (request->place != 0) {
+    const struct unflushed_keys count = trees_count_unflushed(shard, partition, request->database);
+    if (request->place != 0 || !count.is_known) {
         return false;
     }
-    if (!trees_is_flushed(shard, partition, request->database) &&
-        ((floor_is_mixed(&shard->floor) && cleanup_is_pending(shard, partition)) ||
-         !trees_count_keys(shard, partition, request->database, &keys))) {
-        return false;
-    }
-    add_count(shard, request, partition, keys,
-              keys > 0 ? trees_expired_keys(shard, partition, request->database).keys : 0);
+    add_count(shard, request, partition, count.keys, count.expired);
     return true;
 }
 

@@ -16,7 +16,7 @@
  * A round of several scans counts only if each has read its whole partition. Otherwise its keys are dropped, and the
  * request goes on from the same place with a single scan.
  *
- * Counts need no scan where the hash tree of the partition is known and no flush is being swept.
+ * A count needs no scan where the partition's Merkle tree has it (replica/sync/trees.h).
  *
  * A share is of the partitions that the asker names, whoever else owns them: the asker puts several owners' together.
  * Nothing is refused for want of data then, but it is said of which partitions this owner may lack some. Where

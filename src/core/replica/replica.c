@@ -175,7 +175,9 @@ static bool copy_is_left(struct shard *shard, struct view key, struct copy *copy
     copy->is_flushed = left.value_count != copy->object.value_count;
     if (!is_left) {
         *copy = (struct copy){.stored = copy->stored, .was = copy->was, .is_flushed = true};
+        copy->was.is_flushed = copy->was.is_key;
     } else if (copy->is_flushed) {
+        copy->was.is_flushed = copy->was.is_key && !object_is_key(&left);
         buffer_clear(&shard->encoded);
         object_encode(&shard->encoded, &left);
         copy->object = left;
@@ -289,6 +291,7 @@ void replica_write_again(struct shard *shard, struct partition partition) {
     storage->write_again(storage->self, STORAGE_OBJECTS, partition);
     cleanup_note_pending(shard, partition);
     floor_sweep_again(&shard->floor);
+    trees_forget_flushed_keys(shard, partition);
     due_look_again(shard, partition);
 }
 

@@ -101,6 +101,8 @@ struct shard_calls {
     /* Begins an OPERATION_UPKEEP on the key, unless one is under way. */
     void (*write_upkeep)(struct shard *shard, struct partition partition, struct view key,
                          struct wall_time reclaims_until);
+    /* The flush timestamps of these databases have risen (replica/sync/trees.h). */
+    void (*flushed)(struct shard *shard, uint16_t databases, bool was_swept);
     /* `options.keyspaces` has been replaced. */
     void (*keyspaces_changed)(struct shard *shard);
     /* A record has changed while there is an expiry queue (expiry/expiry_queue.h). */

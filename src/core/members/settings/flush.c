@@ -95,8 +95,10 @@ void flush_hear(struct shard *shard, struct floors floors) {
         keep_held(shard->flush, floors_greatest(&floors)); /* nor has a member that was absent */
     }
     shard->flush->words++;
+    const bool was_swept = !floor_is_mixed(&shard->floor);
     shard->floor.is_any = true;
     floor_sweep_again(&shard->floor);
+    shard->up.flushed(shard, risen, was_swept);
     trace_risen(shard, risen);
     keep_floor(shard);
 }

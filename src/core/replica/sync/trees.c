@@ -12,6 +12,8 @@
 #include "shared/shard_state.h"
 #include "shared/summary.h"
 
+static constexpr uint32_t UNKNOWN_COUNT = UINT32_MAX;
+
 static scan_handler on_scanned;
 
 static void set_state(struct trees *trees, uint32_t partition, enum tree_state state) {
@@ -87,12 +89,14 @@ void trees_init(struct shard *shard) {
     trees->changed = ARENA_ZEROED(&shard->permanent, struct instant, partitions);
     trees->shared_changed = ARENA_ZEROED(&shard->permanent, struct instant, partitions);
     trees->newest = ARENA_ZEROED(&shard->permanent, struct hybrid_time, partitions);
+    trees->flushed = ARENA_ARRAY(&shard->permanent, struct flushed_keys, partitions);
     trees->suspensions = ARENA_ZEROED(&shard->permanent, uint32_t, partitions);
     trees->room = ARENA_ARRAY(&shard->permanent, struct hash_tree *, partitions);
     for (uint32_t index = 0; index < partitions; index++) {
         trees->of[index] = NULL;
         trees->room[index] = NULL;
         trees->states[index] = TREE_IN_DOUBT;
+        trees_forget_flushed_keys(shard, (struct partition){(uint16_t)index});
         if (replica_family(shard, (struct partition){(uint16_t)index}) == STORAGE_OBJECTS) {
             trees_hold(shard, (struct partition){(uint16_t)index});
         }
@@ -127,6 +131,28 @@ bool trees_is_flushed(const struct shard *shard, struct partition partition, uin
            flushed > shard->options.clock_floor.value && flushed >= shard->trees->newest[partition.value].value;
 }
 
+void trees_note_flush(struct shard *shard, uint16_t databases, bool was_swept) {
+    ENSURE(databases != 0 && floor_is_mixed(&shard->floor));
+    for (struct partition partition = {0}; partition.value < ring_partition_count(shard->ring); partition.value++) {
+        const struct hash_tree *tree = trees_known(shard, partition);
+        for (uint8_t database = 0; tree != NULL && database < (uint8_t)DATABASE_COUNT; database++) {
+            uint32_t *flushed = &shard->trees->flushed[partition.value].of[database];
+            const uint32_t stored = tree->counts[database].keys;
+            if ((databases >> database & 1) != 0) {
+                *flushed = stored == 0 || trees_is_flushed(shard, partition, database) ? stored : UNKNOWN_COUNT;
+            } else if (was_swept) {
+                *flushed = 0;
+            }
+        }
+    }
+}
+
+void trees_forget_flushed_keys(struct shard *shard, struct partition partition) {
+    for (size_t database = 0; database < DATABASE_COUNT; database++) {
+        shard->trees->flushed[partition.value].of[database] = UNKNOWN_COUNT;
+    }
+}
+
 const struct hash_tree *trees_known(const struct shard *shard, struct partition partition) {
     return shard->trees->states[partition.value] != TREE_IN_DOUBT ? shard->trees->of[partition.value] : NULL;
 }
@@ -142,6 +168,32 @@ struct key_count trees_expired_keys(const struct shard *shard, struct partition 
     struct key_count expired = due_expired_keys(shard, partition, database);
     return expired.keys <= shard->trees->of[partition.value]->counts[database].expiring ? expired
                                                                                         : (struct key_count){0};
+}
+
+static uint32_t flushed_count(const struct shard *shard, struct partition partition, uint8_t database) {
+    if (!floor_is_mixed(&shard->floor)) {
+        return 0;
+    }
+    const uint32_t flushed = shard->trees->flushed[partition.value].of[database];
+    return flushed == UNKNOWN_COUNT && !cleanup_is_pending(shard, partition) ? 0 : flushed;
+}
+
+struct unflushed_keys trees_count_unflushed(const struct shard *shard, struct partition partition, uint8_t database) {
+    const struct hash_tree *tree = database != DATABASE_INTERNAL ? trees_known(shard, partition) : NULL;
+    if (tree == NULL) {
+        return (struct unflushed_keys){.is_known = false};
+    }
+    const struct key_count *stored = &tree->counts[database];
+    const uint32_t flushed = flushed_count(shard, partition, database);
+    if (flushed > stored->keys) {
+        /* A tree that was built after the flush has no such number, but may have nothing newer either. */
+        return (struct unflushed_keys){.is_known = trees_is_flushed(shard, partition, database)};
+    }
+    /* The count of expired keys includes flushed ones, which must not be subtracted twice. */
+    const bool knows_expired = flushed == 0 && stored->expiring > 0;
+    return (struct unflushed_keys){.is_known = true,
+                                   .keys = stored->keys - flushed,
+                                   .expired = knows_expired ? trees_expired_keys(shard, partition, database).keys : 0};
 }
 
 uint64_t trees_all_keys(const struct hash_tree *tree) {
@@ -194,6 +246,10 @@ void trees_changed(struct shard *shard, struct partition partition, struct view 
             summary_log_change(summary_entries(shard, partition.value), partition, key, place, change);
         }
     }
+    if (change->was.is_flushed != change->is.is_flushed) {
+        uint32_t *flushed = &trees->flushed[partition.value].of[database_of_key(key)];
+        *flushed += *flushed == UNKNOWN_COUNT ? 0 : (uint32_t)change->is.is_flushed - (uint32_t)change->was.is_flushed;
+    }
     due_changed(shard, partition, place, key, change);
     bool is_behind = trees->is_building && trees->building == partition.value && place < trees->cursor;
     if (is_behind && !MUTANT(TREE_IGNORES_WRITES)) {
@@ -204,6 +260,7 @@ void trees_changed(struct shard *shard, struct partition partition, struct view 
 void trees_doubt(struct shard *shard, struct partition partition) {
     struct trees *trees = shard->trees;
     set_state(trees, partition.value, TREE_IN_DOUBT);
+    trees_forget_flushed_keys(shard, partition);
     summary_log_tree(shard->options.storage.summary_entries, partition, NULL);
     if (trees->is_building && trees->building == partition.value) {
         trees->is_building = false; /* and what a scan under way will tell is of no use */

@@ -11,7 +11,13 @@
  *
  * The shard scans one partition at a time into a new tree, a few records in each tick. A write behind the scan's cursor
  * also updates the new tree, so that tree is exact. If it differs from the live tree, or if a record is damaged, the
- * replica is catching up (replica.h) until anti-entropy has repaired it. */
+ * replica is catching up (replica.h) until anti-entropy has repaired it.
+ *
+ * A tree describes what is stored, so it counts flushed keys until the sweep has deleted them. If a flush removes all
+ * of a partition's keys of a database, the shard notes their number, and lowers it as they are deleted or overwritten.
+ * If the partition was written during the flush, or the process has restarted since, only a scan can count it.
+ *
+ * Invariant: until the sweep ends, a known number of flushed keys is that of the stored keys that flushes removed. */
 #ifndef GRAMME_CORE_REPLICA_SYNC_TREES_H
 #define GRAMME_CORE_REPLICA_SYNC_TREES_H
 
@@ -28,6 +34,10 @@ enum {
 
 enum tree_state { TREE_IN_DOUBT, TREE_KEPT, TREE_BUILT, TREE_STATES };
 
+struct flushed_keys {
+    uint32_t of[DATABASE_COUNT]; /* UINT32_MAX: unknown */
+};
+
 struct trees {
     struct hash_tree **of;          /* by partition; NULL: this shard holds nothing of it */
     struct hash_tree **room;        /* by partition: for when it does; NULL: not needed yet */
@@ -35,6 +45,7 @@ struct trees {
     struct instant *changed;        /* by partition: when it was last written */
     struct instant *shared_changed; /* the same, leaving out regional keys */
     struct hybrid_time *newest;     /* by partition: the greatest timestamp that this process has stored */
+    struct flushed_keys *flushed;   /* by partition */
     uint32_t *suspensions;          /* by partition: see trees_suspend_summary() */
     uint32_t owned;                 /* trees that there are */
     uint32_t count[TREE_STATES];    /* of those owned */
@@ -67,12 +78,24 @@ void trees_changed(struct shard *shard, struct partition partition, struct view 
 void trees_stored(struct shard *shard, struct partition partition, struct hybrid_time time);
 /* Whether a flush has removed all that the partition has of that database, though the sweep may not have got there. */
 bool trees_is_flushed(const struct shard *shard, struct partition partition, uint8_t database);
+/* The flush timestamps of these databases have risen. `was_swept`: the store had nothing below the earlier ones. */
+void trees_note_flush(struct shard *shard, uint16_t databases, bool was_swept);
+/* The partition may have flushed keys that the shard has not counted. */
+void trees_forget_flushed_keys(struct shard *shard, struct partition partition);
 /* NULL: in doubt, or not this shard's. */
 const struct hash_tree *trees_known(const struct shard *shard, struct partition partition);
 /* The stored keys of that database that are known to have expired (replica/due.h). The tree must be known. */
 struct key_count trees_expired_keys(const struct shard *shard, struct partition partition, uint8_t database);
-/* How many keys of that database the partition has; false: no tree tells. */
+/* How many keys of that database the partition stores, including flushed ones; false: no tree tells. */
 bool trees_count_keys(const struct shard *shard, struct partition partition, uint8_t database, uint64_t *ret_keys);
+
+struct unflushed_keys {
+    bool is_known; /* otherwise only a scan can count them */
+    uint32_t keys;
+    uint32_t expired; /* so many of them are known to have expired */
+};
+
+struct unflushed_keys trees_count_unflushed(const struct shard *shard, struct partition partition, uint8_t database);
 /* How many segments cost about as much to read as it costs to start a scan. The tree must be known. */
 uint32_t trees_segments_per_scan(const struct shard *shard, struct partition partition);
 
