@@ -106,9 +106,10 @@ const char *summary_check_unflushed_counts(struct node *node) {
     for (size_t i = 0; i < cells; i++) {
         const struct partition partition = {(uint16_t)(i / DATABASE_COUNT)};
         const struct shard *shard = shard_of(node, partition);
-        const struct unflushed_keys count = trees_count_unflushed(shard, partition, (uint8_t)(i % DATABASE_COUNT));
+        struct unflushed_keys count;
+        const bool is_known = trees_count_unflushed(shard, partition, (uint8_t)(i % DATABASE_COUNT), &count);
         const bool is_ingesting = shard->trees->suspensions[partition.value] > 0;
-        if (floor_is_mixed(&shard->floor) && count.is_known && count.keys != counts[i] && !is_ingesting) {
+        if (floor_is_mixed(&shard->floor) && is_known && count.keys != counts[i] && !is_ingesting) {
             return "has miscounted the keys that a flush has left";
         }
     }

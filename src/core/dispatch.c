@@ -7,7 +7,7 @@
 #include "members/settings/keyspaces.h"
 #include "admin/operator.h"
 #include "members/tables/table_changes.h"
-#include "queries/census.h"
+#include "queries/list_operation.h"
 #include "queries/publish.h"
 #include "queries/remote_copies.h"
 #include "shared/shard_state.h"
@@ -46,7 +46,7 @@ static operation_server *const servers[OPERATION_KIND_COUNT] = {
     [OPERATION_MEMBERS] = members_asked,
     [OPERATION_TABLE] = table_changes_begin,
     [OPERATION_WAIT] = remote_copies_await,
-    [OPERATION_LIST] = census_asked,
+    [OPERATION_LIST] = list_operation_serve,
     [OPERATION_PUBLISH] = publish_begin,
     [OPERATION_THREAD] = ask_listeners,
 };

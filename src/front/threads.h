@@ -48,8 +48,8 @@ void call_tell_server(struct call *call, enum thread_question question);
 void call_ask_threads(struct call *call, const struct pending_kind *kind, struct view question);
 /* The same with a number for finish(). */
 void call_ask_threads_with(struct call *call, const struct pending_kind *kind, uint32_t option, struct view question);
-/* Asks the threads of all reachable nodes one of the questions in queries/census.c. The command waits `most_ms` for
- * their answers, or until its own deadline if that is 0. */
+/* Asks the threads of all reachable nodes one of the questions in queries/thread_questions.c. The command waits
+ * `most_ms` for their answers, or until its own deadline if that is 0. */
 void call_ask_all_threads(struct call *call, const struct pending_kind *kind, uint32_t most_ms, struct view question);
 /* Submits that question as a part of a pending command. */
 void threads_submit_to_all(struct front *front, struct pending *pending, uint32_t part, uint32_t most_ms,

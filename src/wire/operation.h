@@ -49,7 +49,7 @@ enum operation_kind {
     OPERATION_MEMBERS,    /* `value` is a question about the members, or a change (admin/operator.h) */
     OPERATION_TABLE,      /* `value` changes a cluster table */
     OPERATION_WAIT,       /* `value` asks for the remote copies of writes (wire/operations/wait_message.h) */
-    OPERATION_LIST,       /* `value` asks for keys, or asks all threads (queries/census.h) */
+    OPERATION_LIST,       /* `value` asks for keys, or asks all threads (queries/list_operation.h) */
     OPERATION_THREAD,     /* `value` is a question to one shard of this node (wire/operations/thread_question.h) */
     /* `value` is a series of messages (wire/events/publish_message.h). The result is their number of subscribers, a
      * u32. It is never sent to another node. */

@@ -76,9 +76,9 @@ static void tells_of_k(struct rig *rig, char peer, int64_t ms, bool is_shown) {
     tells_of_k_until(rig, peer, ms, is_shown, the_end);
 }
 
-static void counts_k(struct rig *rig, char peer, uint64_t keys) {
+static void counts_k(struct rig *rig, char peer, uint32_t keys) {
     struct buffer entries = {0};
-    share_write_count(&entries, &(struct share_count){rig_partition(rig, "k").value, keys});
+    share_write_count(&entries, (struct share_count){rig_partition(rig, "k").value, keys, 0});
     tells(rig, peer, the_end, &entries);
     buffer_release(&entries);
 }
@@ -91,7 +91,7 @@ static void says_with_k(struct rig *rig, bool has_k) {
 }
 
 static uint64_t *own_root(struct rig *rig) {
-    return &rig->shard->trees->of[rig_partition(rig, "k").value]->sum.low;
+    return &rig->shard->trees->roots[rig_partition(rig, "k").value];
 }
 
 static void sends_root(struct rig *rig, char peer, uint64_t root) {

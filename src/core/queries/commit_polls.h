@@ -1,4 +1,4 @@
-/* Answers a commit poll (wire/transactions/commit_poll.h) and sums up the answers. census.h carries it to the
+/* Answers a commit poll (wire/transactions/commit_poll.h) and sums up the answers. thread_questions.h carries it to the
  * shards. */
 #ifndef GRAMME_CORE_QUERIES_COMMIT_POLLS_H
 #define GRAMME_CORE_QUERIES_COMMIT_POLLS_H

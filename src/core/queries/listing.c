@@ -2,12 +2,11 @@
 
 #include "links/lane.h"
 #include "orset/header.h"
-#include "queries/census.h"
+#include "queries/gathering.h"
 #include "replica/sync/informed.h"
 #include "replica/replica.h"
 #include "replica/sync/trees.h"
 #include "ring/database.h"
-#include "shared/hash_tree.h"
 #include "shared/shard_state.h"
 #include "version/shown.h"
 #include "consensus/acceptor.h"
@@ -65,7 +64,7 @@ static scan_handler on_scanned;
 void listing_init(struct shard *shard) {
     list_init(&shard->listing->requests);
     pool_init(&shard->listing->request_pool, sizeof(struct listing_request), 16);
-    census_init(shard);
+    list_init(&shard->listing->gatherings);
 }
 
 void listing_release(struct shard *shard) {
@@ -74,7 +73,8 @@ void listing_release(struct shard *shard) {
         buffer_release(&request->roots);
     }
     pool_release(&shard->listing->request_pool);
-    census_release(shard);
+    gatherings_release(shard);
+    buffer_release(&shard->listing->question);
 }
 
 /* ---- cursors ---- */
@@ -205,19 +205,6 @@ static void answer_here(struct shard *shard, struct listing_request *request) {
 
 /* ---- walking ---- */
 
-/* Of a share: whatever this owner holds of what it was asked for. */
-static bool is_shown(const struct shard *shard, const struct listing_request *request, struct partition partition) {
-    if (request->is_share && !bitmap_has(blob_view(&request->asked), partition.value - request->first)) {
-        return false;
-    }
-    if (shard_of_partition(shard, partition) != shard->options.shard_index) {
-        return false;
-    }
-    return request->is_share ? replica_role(shard, partition) == ROLE_HOLDER &&
-                                   !informed_is_withheld(shard, partition) && !open_log_is_recovering(shard, partition)
-                             : lanes_is_primary(shard, partition);
-}
-
 /* The first partition behind all that the request may show. */
 static uint32_t end_of(const struct shard *shard, const struct listing_request *request) {
     const uint32_t partitions = ring_partition_count(shard->ring);
@@ -234,85 +221,109 @@ static bool is_in_sync(const struct shard *shard, struct partition partition) {
     return true;
 }
 
-/* A share shows no partition whose log is recovering. */
-static bool is_whole(const struct shard *shard, const struct listing_request *request, struct partition partition) {
-    return is_in_sync(shard, partition) && (request->is_share || !open_log_is_recovering(shard, partition));
+/* What a request has to do with a partition. */
+enum standing { NOT_SHOWN, CATCHING_UP, IN_SYNC };
+
+/* A share shows whatever this replica holds of what it was asked for, unless the partition's log is recovering. */
+static inline enum standing standing_of(const struct shard *shard, const struct listing_request *request,
+                                        struct partition partition) {
+    if (!request->is_share) {
+        if (shard_of_partition(shard, partition) != shard->options.shard_index || !lanes_is_primary(shard, partition)) {
+            return NOT_SHOWN;
+        }
+        return is_in_sync(shard, partition) && !open_log_is_recovering(shard, partition) ? IN_SYNC : CATCHING_UP;
+    }
+    if (!bitmap_has(blob_view(&request->asked), partition.value - request->first) ||
+        replica_role(shard, partition) != ROLE_HOLDER || open_log_is_recovering(shard, partition)) {
+        return NOT_SHOWN;
+    }
+    if (is_in_sync(shard, partition)) {
+        return IN_SYNC;
+    }
+    return informed_is_withheld(shard, partition) ? NOT_SHOWN : CATCHING_UP;
 }
 
 /* 0 if the partition is empty, or no root vouches for it. */
-static uint64_t root_of(const struct shard *shard, struct partition partition) {
-    const struct hash_tree *tree = trees_known(shard, partition);
-    return tree != NULL && is_in_sync(shard, partition) ? tree->sum.low : 0;
+static uint64_t root_of(const struct shard *shard, struct partition partition, enum standing standing) {
+    return standing == IN_SYNC && trees_known(shard, partition) != NULL ? trees_root(shard->trees, partition) : 0;
 }
 
 static bool is_told(const struct listing_request *request, struct partition partition) {
     return bitmap_has(blob_view(&request->told), partition.value - request->first);
 }
 
-static void note_told(const struct shard *shard, struct listing_request *request, struct partition partition) {
-    uint32_t bit = partition.value - request->first;
+static inline void note_told(struct listing_request *request, struct partition partition, enum standing standing) {
+    const uint32_t bit = partition.value - request->first;
     bitmap_add(request->told.data, bit);
-    if (!is_in_sync(shard, partition)) {
+    if (standing != IN_SYNC) {
         bitmap_add(request->unsure.data, bit);
     }
 }
 
-static void add_count(const struct shard *shard, struct listing_request *request, struct partition partition,
-                      uint64_t keys, uint64_t expired) {
+static inline void add_count(struct listing_request *request, struct share_count count, enum standing standing) {
     if (!request->is_share) {
-        request->count += keys - expired;
+        request->count += count.keys - count.expired;
         return;
     }
-    if (keys > 0) {
-        share_write_count(&request->keys, &(struct share_count){partition.value, keys});
+    if (count.keys > 0) {
+        share_write_count(&request->keys, count);
     }
-    if (expired > 0) {
-        share_write_count(&request->keys, &(struct share_count){partition.value | SHARE_COUNT_EXPIRED, expired});
-    }
-    note_told(shard, request, partition);
+    note_told(request, (struct partition){count.partition}, standing);
 }
 
-static bool is_empty(const struct hash_tree *tree) {
-    return digest_equal(tree->sum, (struct digest){0});
-}
-
-static bool count_by_tree(struct shard *shard, struct listing_request *request, struct partition partition) {
-    const struct unflushed_keys count = trees_count_unflushed(shard, partition, request->database);
-    if (request->place != 0 || !count.is_known) {
+static inline bool count_by_tree(const struct shard *shard, struct listing_request *request, struct partition partition,
+                                 enum standing standing) {
+    struct unflushed_keys count;
+    if (request->place != 0 || !trees_count_unflushed(shard, partition, request->database, &count)) {
         return false;
     }
-    add_count(shard, request, partition, count.keys, count.expired);
+    add_count(request, (struct share_count){partition.value, count.keys, count.expired}, standing);
     return true;
 }
 
 /* A root cannot stand for the rest of a partition whose first keys are in the share. */
-static bool tell_root(struct shard *shard, struct listing_request *request, struct partition partition) {
-    const bool will_do =
-        bitmap_has(blob_view(&request->compared), partition.value - request->first) && !is_told(request, partition);
-    const uint64_t root = will_do ? root_of(shard, partition) : 0;
-    if (root != 0) {
+static bool tell_root(struct listing_request *request, struct partition partition, uint64_t root) {
+    const bool will_do = root != 0 && bitmap_has(blob_view(&request->compared), partition.value - request->first) &&
+                         !is_told(request, partition);
+    if (will_do) {
         share_write_root(&request->roots, (struct share_root){partition.value, root});
     }
-    return root != 0;
+    return will_do;
 }
 
 /* False: a scan has to tell. */
-static bool tell_by_tree(struct shard *shard, struct listing_request *request, struct partition partition) {
-    const struct hash_tree *tree = trees_known(shard, partition);
-    if (tree == NULL) {
-        return false;
-    }
+static inline bool tell_by_tree(const struct shard *shard, struct listing_request *request, struct partition partition,
+                                enum standing standing) {
     if (request->question == LISTING_COUNT) {
-        return count_by_tree(shard, request, partition);
+        return count_by_tree(shard, request, partition, standing);
+    }
+    if (trees_known(shard, partition) == NULL) {
+        return false;
     }
     if (!request->is_share) {
         return trees_is_flushed(shard, partition, request->database);
     }
-    if (is_empty(tree) || trees_is_flushed(shard, partition, request->database)) {
-        note_told(shard, request, partition);
+    if (trees_root(shard->trees, partition) == 0 || trees_is_flushed(shard, partition, request->database)) {
+        note_told(request, partition, standing);
         return true;
     }
-    return tell_root(shard, request, partition);
+    return tell_root(request, partition, root_of(shard, partition, standing));
+}
+
+/* Passes the partitions that need no scan. Returns the standing of the one at which it has stopped, or NOT_SHOWN at the
+ * end. Only a share passes a partition that is catching up. */
+static enum standing find_next_scan(const struct shard *shard, struct listing_request *request, uint32_t *index) {
+    const uint32_t end = end_of(shard, request);
+    for (struct partition partition = {(uint16_t)*index}; partition.value < end; partition.value++) {
+        const enum standing standing = standing_of(shard, request, partition);
+        if (standing != NOT_SHOWN &&
+            ((standing == CATCHING_UP && !request->is_share) || !tell_by_tree(shard, request, partition, standing))) {
+            *index = partition.value;
+            return standing;
+        }
+        request->place = 0;
+    }
+    return NOT_SHOWN;
 }
 
 /* Partitions are counted as a whole: two owners' counts of a part could not be compared. */
@@ -336,9 +347,10 @@ static uint32_t records_per_scan(const struct listing_request *request) {
                                                        : LISTING_SCAN_RECORDS_MOST;
 }
 
-static bool add_scan(struct shard *shard, struct listing_request *request, struct partition partition) {
+static bool add_scan(struct shard *shard, struct listing_request *request, struct partition partition,
+                     enum standing standing) {
     struct scan_round *round = &request->round;
-    if (request->is_share && !is_in_sync(shard, partition)) { /* the replica may catch up before the disk answers */
+    if (request->is_share && standing != IN_SYNC) { /* the replica may catch up before the disk answers */
         bitmap_add(request->unsure.data, partition.value - request->first);
     }
     const struct scan_range range = {STORAGE_OBJECTS,           partition,         request->place, request->last_place,
@@ -347,26 +359,27 @@ static bool add_scan(struct shard *shard, struct listing_request *request, struc
                              request->id * LISTING_ROUND_SCANS_MAX + round->scans)) {
         return false;
     }
-    round->roots[round->scans] = root_of(shard, partition);
+    round->roots[round->scans] = root_of(shard, partition, standing);
     round->partitions[round->scans++] = partition;
     round->awaited++;
     return true;
 }
 
-static void begin_round(struct shard *shard, struct listing_request *request, struct partition partition) {
+static void begin_round(struct shard *shard, struct listing_request *request, enum standing standing) {
+    uint32_t index = request->partition;
     /* Up to the next place that a cursor can name: that is hardly ever more than nothing. */
     request->last_place = is_enough(request) ? request->place | lower_bits(shard) : UINT64_MAX;
     request->rounds_left -= request->rounds_left > 0 ? 1 : 0;
     request->round = (struct scan_round){.began = shard_now(shard), .keys_from = buffer_size(&request->keys)};
-    if (!add_scan(shard, request, partition)) {
+    if (!add_scan(shard, request, (struct partition){(uint16_t)index}, standing)) {
         refuse(shard, request, STORE_FAILED_DETAIL);
         return;
     }
-    const uint32_t end = end_of(shard, request);
-    while (request->round.scans < request->width && ++partition.value < end) {
-        if (is_shown(shard, request, partition) &&
-            (!is_whole(shard, request, partition) ||
-             (!tell_by_tree(shard, request, partition) && !add_scan(shard, request, partition)))) {
+    ENSURE(request->width <= 1 || request->place == 0);
+    while (request->round.scans < request->width) {
+        index++;
+        if (find_next_scan(shard, request, &index) != IN_SYNC ||
+            !add_scan(shard, request, (struct partition){(uint16_t)index}, IN_SYNC)) {
             return; /* walk() deals with this partition after the round */
         }
     }
@@ -374,28 +387,17 @@ static void begin_round(struct shard *shard, struct listing_request *request, st
 
 /* To the next partition that has to be scanned; answers at the end of the shard, or when enough is told. */
 static void walk(struct shard *shard, struct listing_request *request) {
-    const uint32_t end = end_of(shard, request);
-    for (; request->partition < end; request->partition++, request->place = 0) {
-        struct partition partition = {(uint16_t)request->partition};
-        if (!is_shown(shard, request, partition)) {
-            continue;
-        }
-        if (!request->is_share && !is_whole(shard, request, partition)) {
-            refuse(shard, request, "NOQUORUM this node is still catching up and may lack keys; retry shortly");
-            return;
-        }
-        if (tell_by_tree(shard, request, partition)) {
-            continue;
-        }
-        if (is_enough(request) && !is_between_cursors(shard, request)) {
-            answer_here(shard, request);
-            forget(shard, request);
-            return;
-        }
-        begin_round(shard, request, partition);
-        return;
+    const enum standing standing = find_next_scan(shard, request, &request->partition);
+    if (standing == NOT_SHOWN) {
+        answer_end(shard, request);
+    } else if (standing == CATCHING_UP && !request->is_share) {
+        refuse(shard, request, "NOQUORUM this node is still catching up and may lack keys; retry shortly");
+    } else if (is_enough(request) && !is_between_cursors(shard, request)) {
+        answer_here(shard, request);
+        forget(shard, request);
+    } else {
+        begin_round(shard, request, standing);
     }
-    answer_end(shard, request);
 }
 
 /* A linearizable key that has expired stays hidden when the clocks are set back (consensus/expiry_time.h). */
@@ -485,13 +487,14 @@ static void take_part(struct shard *shard, struct listing_request *request, uint
     if (!request->is_share) {
         return;
     }
+    const enum standing standing = standing_of(shard, request, partition);
     if (request->question != LISTING_COUNT) {
         if (request->round.roots[scan] != 0 && !is_told(request, partition)) {
             share_write_root(&request->roots, (struct share_root){partition.value, request->round.roots[scan]});
         }
-        note_told(shard, request, partition);
+        note_told(request, partition, standing);
     } else if (is_end) {
-        add_count(shard, request, partition, request->count, 0);
+        add_count(request, (struct share_count){partition.value, (uint32_t)request->count, 0}, standing);
     }
 }
 
@@ -555,7 +558,8 @@ static void on_scanned(struct shard *shard, const struct scan_page *page) {
         return;
     }
     /* This node may have stopped showing the partition during the scan. */
-    round->is_void = round->is_void || !is_shown(shard, request, partition) || (round->scans > 1 && !page->is_end);
+    round->is_void =
+        round->is_void || standing_of(shard, request, partition) == NOT_SHOWN || (round->scans > 1 && !page->is_end);
     for (uint32_t i = 0; i < page->count && !round->is_void; i++) {
         take(shard, request, partition, &page->records[i]);
         round->record_bytes += page->records[i].key.size + page->records[i].record.size;

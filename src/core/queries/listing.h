@@ -49,8 +49,7 @@ struct listing {
     struct list requests;
     struct pool request_pool;
     uint64_t next_id;
-    struct list censuses;
-    struct pool census_pool;
+    struct list gatherings; /* gathering.h */
     struct buffer question; /* on its way to those who are asked */
 };
 

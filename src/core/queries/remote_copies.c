@@ -4,7 +4,7 @@
 #include "coordinator/regions/region_choice.h"
 #include "wire/operation.h"
 #include "wire/operations/thread_question.h"
-#include "queries/census.h"
+#include "queries/thread_questions.h"
 #include "regions/shipping.h"
 #include "wire/operations/wait_message.h"
 
@@ -333,8 +333,9 @@ static void begin_poll(struct shard *shard, struct region region) {
     state->poll_recounts[region.value] = poll.recounted_keys;
     write_u8(&question, THREAD_SHIPPING);
     shipping_poll_encode(&question, &poll);
-    census_ask_region(shard, region, buffer_view(&question),
-                      &(struct origin){.kind = ORIGIN_MODULE, .requester = &requester, .token = region.value});
+    thread_questions_ask_region(
+        shard, region, buffer_view(&question),
+        &(struct origin){.kind = ORIGIN_MODULE, .requester = &requester, .token = region.value});
     buffer_release(&question);
 }
 

@@ -11,7 +11,7 @@ enum listing_question {
     LISTING_KEYS = 1,    /* from the cursor on */
     LISTING_COUNT = 2,   /* the same, but only how many */
     LISTING_RANDOM = 3,  /* the first one from a place that the cursor, a random number, means */
-    LISTING_THREADS = 4, /* `text` is a question to each thread of the cluster (front/threads.h) */
+    LISTING_THREADS = 4, /* `text` is a question to each thread (queries/thread_questions.h) */
     LISTING_SLOT = 5,    /* as KEYS of the cluster, but only in the partition of `slot` */
 };
 

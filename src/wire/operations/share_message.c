@@ -105,20 +105,6 @@ bool share_next_key(struct reader *entries, struct share_key *ret_key) {
     return !entries->failed;
 }
 
-void share_write_count(struct buffer *entries, const struct share_count *count) {
-    write_u16(entries, count->partition);
-    write_varint(entries, count->keys);
-}
-
-bool share_next_count(struct reader *entries, struct share_count *ret_count) {
-    if (reader_left(entries) == 0 || entries->failed) {
-        return false;
-    }
-    ret_count->partition = read_u16(entries);
-    ret_count->keys = read_varint(entries);
-    return !entries->failed;
-}
-
 void share_write_root(struct buffer *roots, struct share_root root) {
     ENSURE(root.root != 0);
     write_u16(roots, root.partition);

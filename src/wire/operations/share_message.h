@@ -60,13 +60,11 @@ struct share_key {
     bool has_gaps; /* the copy is a collection that lacks some of the writes before `time` */
 };
 
-/* A partition that is told and has no keys needs no count. A count may be followed by another with this bit in its
- * partition, which says how many of those keys have expired. */
-enum { SHARE_COUNT_EXPIRED = 0x8000 };
-
+/* A partition that is told and has no keys needs no count. */
 struct share_count {
     uint16_t partition;
-    uint64_t keys;
+    uint32_t keys;
+    uint32_t expired; /* so many of the keys */
 };
 
 void share_ask_encode(struct buffer *buffer, const struct share_ask *ask);
@@ -79,10 +77,24 @@ bool share_next(struct reader *answer, struct share *ret_share);
 
 void share_write_key(struct buffer *entries, const struct share_key *key);
 bool share_next_key(struct reader *entries, struct share_key *ret_key);
-void share_write_count(struct buffer *entries, const struct share_count *count);
-bool share_next_count(struct reader *entries, struct share_count *ret_count);
 void share_write_root(struct buffer *roots, struct share_root root);
 bool share_next_root(struct reader *roots, struct share_root *ret_root);
+
+/* DBSIZE passes a count for each replica of each partition through these. */
+static inline void share_write_count(struct buffer *entries, struct share_count count) {
+    write_u16(entries, count.partition);
+    write_u64(entries, (uint64_t)count.expired << 32 | count.keys);
+}
+
+static inline bool share_next_count(struct reader *entries, struct share_count *ret_count) {
+    if (reader_left(entries) == 0) {
+        return false;
+    }
+    const uint16_t partition = read_u16(entries);
+    const uint64_t counts = read_u64(entries);
+    *ret_count = (struct share_count){partition, (uint32_t)counts, (uint32_t)(counts >> 32)};
+    return !entries->failed;
+}
 
 /* ---- bitmaps ---- */
 

@@ -44,11 +44,11 @@ static void several_shares_make_an_answer(void **state) {
     struct buffer counts = {0};
     struct share share;
     struct share_key key;
-    struct share_count count;
+    struct share_count count = {0};
     share_write_key(&keys, &(struct share_key){.time = 5, .is_shown = true, .kind = VALUE_FIELD, .key = VIEW("a")});
     share_write_key(&keys, &(struct share_key){.time = 6, .key = VIEW("")});
     share_write_key(&keys, &(struct share_key){.time = 7, .is_shown = true, .key = VIEW("b")});
-    share_write_count(&counts, &(struct share_count){9, UINT64_MAX});
+    share_write_count(&counts, (struct share_count){9, UINT32_MAX, 3});
     share_encode(&bytes, &(struct share){.reached = {7, 8}, .told = view_of(bits, 2), .entries = buffer_view(&keys)});
     share_encode(&bytes, &(struct share){.reached = {256, 0}, .entries = buffer_view(&counts)});
 
@@ -65,7 +65,8 @@ static void several_shares_make_an_answer(void **state) {
     assert_false(share_next_key(&entries, &key));
     assert_true(share_next(&answer, &share));
     entries = reader_of(share.entries);
-    assert_true(share_next_count(&entries, &count) && count.partition == 9 && count.keys == UINT64_MAX);
+    assert_true(share_next_count(&entries, &count) && count.partition == 9 && count.keys == UINT32_MAX);
+    assert_int_equal(count.expired, 3);
     assert_false(share_next_count(&entries, &count) || share_next(&answer, &share) || answer.failed);
 
     struct reader cut = reader_of(view_slice(buffer_view(&bytes), 0, buffer_size(&bytes) - 1));

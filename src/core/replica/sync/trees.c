@@ -24,6 +24,31 @@ static void set_state(struct trees *trees, uint32_t partition, enum tree_state s
     trees->count[state]++;
 }
 
+static void copy_totals(struct trees *trees, uint32_t partition, uint8_t database) {
+    const struct hash_tree *tree = trees->of[partition];
+    trees->roots[partition] = tree->sum.low;
+    trees->totals[database][partition].keys = tree->counts[database].keys;
+    trees->totals[database][partition].expiring = tree->counts[database].expiring;
+}
+
+static bool has_current_totals(const struct trees *trees, uint32_t partition) {
+    const struct hash_tree *tree = trees->of[partition];
+    bool is_current = trees->roots[partition] == tree->sum.low;
+    for (size_t database = 0; database < DATABASE_COUNT; database++) {
+        const struct key_totals *totals = &trees->totals[database][partition];
+        is_current = is_current && totals->keys == tree->counts[database].keys &&
+                     totals->expiring == tree->counts[database].expiring;
+    }
+    return is_current;
+}
+
+static void set_tree(struct trees *trees, uint32_t partition, const struct hash_tree *tree) {
+    *trees->of[partition] = *tree;
+    for (uint8_t database = 0; database < (uint8_t)DATABASE_COUNT; database++) {
+        copy_totals(trees, partition, database);
+    }
+}
+
 static struct buffer *summary_entries(const struct shard *shard, uint32_t partition) {
     return shard->trees->suspensions[partition] > 0 ? NULL : shard->options.storage.summary_entries;
 }
@@ -49,7 +74,7 @@ static void take_kept(struct shard *shard, struct partition partition) {
         summary_log_tree(shard->options.storage.summary_entries, partition, NULL);
         return;
     }
-    *trees->of[partition.value] = summary->tree;
+    set_tree(trees, partition.value, &summary->tree);
     set_state(trees, partition.value, TREE_KEPT);
     trees->kept++;
 }
@@ -89,7 +114,10 @@ void trees_init(struct shard *shard) {
     trees->changed = ARENA_ZEROED(&shard->permanent, struct instant, partitions);
     trees->shared_changed = ARENA_ZEROED(&shard->permanent, struct instant, partitions);
     trees->newest = ARENA_ZEROED(&shard->permanent, struct hybrid_time, partitions);
-    trees->flushed = ARENA_ARRAY(&shard->permanent, struct flushed_keys, partitions);
+    trees->roots = ARENA_ZEROED(&shard->permanent, uint64_t, partitions);
+    for (size_t database = 0; database < DATABASE_COUNT; database++) {
+        trees->totals[database] = ARENA_ZEROED(&shard->permanent, struct key_totals, partitions);
+    }
     trees->suspensions = ARENA_ZEROED(&shard->permanent, uint32_t, partitions);
     trees->room = ARENA_ARRAY(&shard->permanent, struct hash_tree *, partitions);
     for (uint32_t index = 0; index < partitions; index++) {
@@ -134,14 +162,14 @@ bool trees_is_flushed(const struct shard *shard, struct partition partition, uin
 void trees_note_flush(struct shard *shard, uint16_t databases, bool was_swept) {
     ENSURE(databases != 0 && floor_is_mixed(&shard->floor));
     for (struct partition partition = {0}; partition.value < ring_partition_count(shard->ring); partition.value++) {
-        const struct hash_tree *tree = trees_known(shard, partition);
-        for (uint8_t database = 0; tree != NULL && database < (uint8_t)DATABASE_COUNT; database++) {
-            uint32_t *flushed = &shard->trees->flushed[partition.value].of[database];
-            const uint32_t stored = tree->counts[database].keys;
+        const bool is_known = trees_known(shard, partition) != NULL;
+        for (uint8_t database = 0; is_known && database < (uint8_t)DATABASE_COUNT; database++) {
+            struct key_totals *totals = &shard->trees->totals[database][partition.value];
             if ((databases >> database & 1) != 0) {
-                *flushed = stored == 0 || trees_is_flushed(shard, partition, database) ? stored : UNKNOWN_COUNT;
+                const bool takes_all = totals->keys == 0 || trees_is_flushed(shard, partition, database);
+                totals->flushed = takes_all ? totals->keys : UNKNOWN_COUNT;
             } else if (was_swept) {
-                *flushed = 0;
+                totals->flushed = 0;
             }
         }
     }
@@ -149,7 +177,7 @@ void trees_note_flush(struct shard *shard, uint16_t databases, bool was_swept) {
 
 void trees_forget_flushed_keys(struct shard *shard, struct partition partition) {
     for (size_t database = 0; database < DATABASE_COUNT; database++) {
-        shard->trees->flushed[partition.value].of[database] = UNKNOWN_COUNT;
+        shard->trees->totals[database][partition.value].flushed = UNKNOWN_COUNT;
     }
 }
 
@@ -159,41 +187,40 @@ const struct hash_tree *trees_known(const struct shard *shard, struct partition 
 
 bool trees_count_keys(const struct shard *shard, struct partition partition, uint8_t database, uint64_t *ret_keys) {
     const struct hash_tree *tree = database != DATABASE_INTERNAL ? trees_known(shard, partition) : NULL;
-    *ret_keys = tree == NULL ? 0 : tree->counts[database].keys;
+    *ret_keys = tree == NULL ? 0 : shard->trees->totals[database][partition.value].keys;
     return tree != NULL;
 }
 
 /* The count can be wrong after the disk has silently lost records, until the scrub notices. */
 struct key_count trees_expired_keys(const struct shard *shard, struct partition partition, uint8_t database) {
     struct key_count expired = due_expired_keys(shard, partition, database);
-    return expired.keys <= shard->trees->of[partition.value]->counts[database].expiring ? expired
-                                                                                        : (struct key_count){0};
+    return expired.keys <= shard->trees->totals[database][partition.value].expiring ? expired : (struct key_count){0};
 }
 
 static uint32_t flushed_count(const struct shard *shard, struct partition partition, uint8_t database) {
     if (!floor_is_mixed(&shard->floor)) {
         return 0;
     }
-    const uint32_t flushed = shard->trees->flushed[partition.value].of[database];
+    const uint32_t flushed = shard->trees->totals[database][partition.value].flushed;
     return flushed == UNKNOWN_COUNT && !cleanup_is_pending(shard, partition) ? 0 : flushed;
 }
 
-struct unflushed_keys trees_count_unflushed(const struct shard *shard, struct partition partition, uint8_t database) {
-    const struct hash_tree *tree = database != DATABASE_INTERNAL ? trees_known(shard, partition) : NULL;
-    if (tree == NULL) {
-        return (struct unflushed_keys){.is_known = false};
+bool trees_count_unflushed(const struct shard *shard, struct partition partition, uint8_t database,
+                           struct unflushed_keys *ret_count) {
+    if (database == DATABASE_INTERNAL || trees_known(shard, partition) == NULL) {
+        return false;
     }
-    const struct key_count *stored = &tree->counts[database];
+    const struct key_totals *stored = &shard->trees->totals[database][partition.value];
     const uint32_t flushed = flushed_count(shard, partition, database);
     if (flushed > stored->keys) {
         /* A tree that was built after the flush has no such number, but may have nothing newer either. */
-        return (struct unflushed_keys){.is_known = trees_is_flushed(shard, partition, database)};
+        *ret_count = (struct unflushed_keys){0};
+        return trees_is_flushed(shard, partition, database);
     }
+    ret_count->keys = stored->keys - flushed;
     /* The count of expired keys includes flushed ones, which must not be subtracted twice. */
-    const bool knows_expired = flushed == 0 && stored->expiring > 0;
-    return (struct unflushed_keys){.is_known = true,
-                                   .keys = stored->keys - flushed,
-                                   .expired = knows_expired ? trees_expired_keys(shard, partition, database).keys : 0};
+    ret_count->expired = flushed == 0 && stored->expiring > 0 ? trees_expired_keys(shard, partition, database).keys : 0;
+    return true;
 }
 
 uint64_t trees_all_keys(const struct hash_tree *tree) {
@@ -242,12 +269,13 @@ void trees_changed(struct shard *shard, struct partition partition, struct view 
     bool is_frozen = MUTANT(TREES_KEPT_FROZEN) && trees->states[partition.value] == TREE_KEPT;
     if (trees->states[partition.value] != TREE_IN_DOUBT && !is_frozen) {
         apply(trees->of[partition.value], key, place, change);
+        copy_totals(trees, partition.value, database_of_key(key));
         if (!MUTANT(SUMMARY_MISSES_WRITES)) {
             summary_log_change(summary_entries(shard, partition.value), partition, key, place, change);
         }
     }
     if (change->was.is_flushed != change->is.is_flushed) {
-        uint32_t *flushed = &trees->flushed[partition.value].of[database_of_key(key)];
+        uint32_t *flushed = &trees->totals[database_of_key(key)][partition.value].flushed;
         *flushed += *flushed == UNKNOWN_COUNT ? 0 : (uint32_t)change->is.is_flushed - (uint32_t)change->was.is_flushed;
     }
     due_changed(shard, partition, place, key, change);
@@ -355,10 +383,11 @@ static void scan_ended(struct shard *shard) {
     set_state(trees, trees->building, TREE_BUILT);
     if (is_first) {
         trees->built++;
-        *tree = trees->next;
+        set_tree(trees, trees->building, &trees->next);
         summary_log_tree(summary_entries(shard, trees->building), (struct partition){(uint16_t)trees->building}, tree);
     } else {
         trees->scrubbed++;
+        ENSURE(has_current_totals(trees, trees->building));
     }
     if (!is_same) {
         struct partition partition = {(uint16_t)trees->building};

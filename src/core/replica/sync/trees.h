@@ -34,34 +34,39 @@ enum {
 
 enum tree_state { TREE_IN_DOUBT, TREE_KEPT, TREE_BUILT, TREE_STATES };
 
-struct flushed_keys {
-    uint32_t of[DATABASE_COUNT]; /* UINT32_MAX: unknown */
+/* A listing reads the roots or counts of all partitions. Each tree is on a memory page of its own, and reading them
+ * there would cost a TLB miss for each partition, so known trees have copies in arrays. */
+struct key_totals {
+    uint32_t keys;     /* as in the tree */
+    uint32_t expiring; /* likewise */
+    uint32_t flushed;  /* UINT32_MAX: unknown */
 };
 
 struct trees {
-    struct hash_tree **of;          /* by partition; NULL: this shard holds nothing of it */
-    struct hash_tree **room;        /* by partition: for when it does; NULL: not needed yet */
-    enum tree_state *states;        /* by partition */
-    struct instant *changed;        /* by partition: when it was last written */
-    struct instant *shared_changed; /* the same, leaving out regional keys */
-    struct hybrid_time *newest;     /* by partition: the greatest timestamp that this process has stored */
-    struct flushed_keys *flushed;   /* by partition */
-    uint32_t *suspensions;          /* by partition: see trees_suspend_summary() */
-    uint32_t owned;                 /* trees that there are */
-    uint32_t count[TREE_STATES];    /* of those owned */
-    uint32_t turns;                 /* how often one became known, or unknown */
-    uint32_t kept;                  /* taken from the previous incarnation */
-    uint64_t sampled_bytes;         /* of records that were checked against KEPT trees */
-    bool has_trusted;               /* some KEPT trees became BUILT without a scan */
-    bool has_regional_keys;         /* this process has written one */
-    struct hash_tree next;          /* the tree that is being built */
-    bool is_building;               /* of `building`, up to `cursor` */
-    bool is_scanning;               /* storage owes an answer */
-    uint32_t building;              /* partition */
-    uint32_t scrubbing;             /* the partition that the scrub has reached */
-    uint64_t cursor;                /* places below it are in `next` */
-    uint32_t scans_left;            /* in this heartbeat */
-    struct instant scrub_due;       /* of the next partition */
+    struct hash_tree **of;                     /* by partition; NULL: this shard holds nothing of it */
+    struct hash_tree **room;                   /* by partition: for when it does; NULL: not needed yet */
+    enum tree_state *states;                   /* by partition */
+    struct instant *changed;                   /* by partition: when it was last written */
+    struct instant *shared_changed;            /* the same, leaving out regional keys */
+    struct hybrid_time *newest;                /* by partition: the greatest timestamp that this process has stored */
+    uint64_t *roots;                           /* by partition: the low half of a known tree's root */
+    struct key_totals *totals[DATABASE_COUNT]; /* by partition */
+    uint32_t *suspensions;                     /* by partition: see trees_suspend_summary() */
+    uint32_t owned;                            /* trees that there are */
+    uint32_t count[TREE_STATES];               /* of those owned */
+    uint32_t turns;                            /* how often one became known, or unknown */
+    uint32_t kept;                             /* taken from the previous incarnation */
+    uint64_t sampled_bytes;                    /* of records that were checked against KEPT trees */
+    bool has_trusted;                          /* some KEPT trees became BUILT without a scan */
+    bool has_regional_keys;                    /* this process has written one */
+    struct hash_tree next;                     /* the tree that is being built */
+    bool is_building;                          /* of `building`, up to `cursor` */
+    bool is_scanning;                          /* storage owes an answer */
+    uint32_t building;                         /* partition */
+    uint32_t scrubbing;                        /* the partition that the scrub has reached */
+    uint64_t cursor;                           /* places below it are in `next` */
+    uint32_t scans_left;                       /* in this heartbeat */
+    struct instant scrub_due;                  /* of the next partition */
     uint64_t built, scrubbed, divergences;
 };
 
@@ -84,18 +89,23 @@ void trees_note_flush(struct shard *shard, uint16_t databases, bool was_swept);
 void trees_forget_flushed_keys(struct shard *shard, struct partition partition);
 /* NULL: in doubt, or not this shard's. */
 const struct hash_tree *trees_known(const struct shard *shard, struct partition partition);
+/* The low half of the root; 0 for an empty partition. The tree must be known. */
+static inline uint64_t trees_root(const struct trees *trees, struct partition partition) {
+    return trees->roots[partition.value];
+}
 /* The stored keys of that database that are known to have expired (replica/due.h). The tree must be known. */
 struct key_count trees_expired_keys(const struct shard *shard, struct partition partition, uint8_t database);
 /* How many keys of that database the partition stores, including flushed ones; false: no tree tells. */
 bool trees_count_keys(const struct shard *shard, struct partition partition, uint8_t database, uint64_t *ret_keys);
 
 struct unflushed_keys {
-    bool is_known; /* otherwise only a scan can count them */
     uint32_t keys;
     uint32_t expired; /* so many of them are known to have expired */
 };
 
-struct unflushed_keys trees_count_unflushed(const struct shard *shard, struct partition partition, uint8_t database);
+/* False if only a scan can count them. */
+bool trees_count_unflushed(const struct shard *shard, struct partition partition, uint8_t database,
+                           struct unflushed_keys *ret_count);
 /* How many segments cost about as much to read as it costs to start a scan. The tree must be known. */
 uint32_t trees_segments_per_scan(const struct shard *shard, struct partition partition);
 
