@@ -109,6 +109,7 @@ struct rocksdb_leaf {
     _Atomic size_t large_result_bytes;         /* of gets and scans that their shards have not finished with */
     atomic_uint_fast64_t scans_alone_until_ns; /* see begin_scan() */
     atomic_bool has_lone_scan;
+    _Atomic uint64_t last_scan_number;
 };
 
 struct rocksdb_port {
@@ -118,9 +119,10 @@ struct rocksdb_port {
     void *wake_self;
 
     /* The shard's alone. */
-    struct work_list taken;    /* completions that take() hands out one by one */
-    struct rocksdb_work *lent; /* whose views the last take() lent */
-    struct work_list spare;    /* used ones, so that a warm port allocates nothing */
+    struct work_list taken;     /* completions that take() hands out one by one */
+    struct work_list new_scans; /* they start at the next take() or wait() */
+    struct rocksdb_work *lent;  /* whose views the last take() lent */
+    struct work_list spare;     /* used ones, so that a warm port allocates nothing */
     struct work_list spare_batches;
     rocksdb_pinnableslice_t *pinned; /* what the last get() lent */
     struct journal_reader reader;    /* or what it found in the journal */
@@ -154,6 +156,7 @@ struct rocksdb_work {
     /* Of a scan. */
     struct buffer to;
     struct leaf_run run;
+    uint64_t scan_number; /* in the order of their submission */
     /* Of an ingestion or a range deletion. */
     struct leaf_bulk *bulk;
 };
@@ -236,7 +239,24 @@ uint64_t rocksdb_leaf_young_tables(const struct rocksdb_leaf *leaf);
 enum leaf_status rocksdb_leaf_get(struct rocksdb_leaf *leaf, enum leaf_family family, struct view key,
                                   rocksdb_pinnableslice_t **ret_value);
 
+/* Reads several ranges of one family. Opening it costs as much as reading about twenty records. It shows all that was
+ * written before it was opened, and keeps those memtables and tables until it is closed. It must not be moved. */
+struct leaf_scanner {
+    struct rocksdb_leaf *leaf;
+    enum leaf_family family;
+    struct journal_reader reader;
+    struct buffer volumes; /* their addresses */
+    struct buffer found;   /* their entries in the current range */
+    rocksdb_readoptions_t *options;
+    rocksdb_iterator_t *iterator;
+};
+
+void leaf_scanner_open(struct leaf_scanner *scanner, struct rocksdb_leaf *leaf, enum leaf_family family);
+void leaf_scanner_close(struct leaf_scanner *scanner);
 /* What lies in [from, to), in the journal or in tables, in order. DONE or FAILED. */
+enum leaf_status leaf_scanner_read(struct leaf_scanner *scanner, struct view from, struct view to,
+                                   bool (*visit)(void *self, struct view key, struct view value), void *self);
+/* The same with a scanner of its own. */
 enum leaf_status rocksdb_leaf_scan(struct rocksdb_leaf *leaf, enum leaf_family family, struct view from, struct view to,
                                    bool (*visit)(void *self, struct view key, struct view value), void *self);
 

@@ -1,5 +1,6 @@
 /* Reads a range of keys by merging the memtables with the tables. If both have a key, the memtable's entry wins, even
  * if it is a deletion. */
+#include "base/codec.h"
 #include "rocksdb/damage.h"
 #include "rocksdb/internal.h"
 
@@ -10,14 +11,14 @@ struct found {
 };
 
 struct collection {
-    struct buffer found; /* struct found */
+    struct buffer *found;
     const struct journal_volume *volume;
 };
 
 static void collect(void *self, const struct leaf_entry *entry) {
     struct collection *collection = self;
     struct found found = {generation_key_prefix(entry->key), *entry, collection->volume};
-    buffer_append(&collection->found, &found, sizeof(found));
+    buffer_append(collection->found, &found, sizeof(found));
 }
 
 /* A binary min-heap. Most scans stop after one page, so sorting all entries of the range would be wasted. */
@@ -61,16 +62,16 @@ static struct found take_first(struct heap *heap) {
     return first;
 }
 
-/* The entries point into the journal, so they are valid only while the caller is one of its readers. */
-static struct heap collect_journal(const struct rocksdb_leaf *leaf, enum leaf_family family, struct view from,
-                                   struct view to, struct collection *collection) {
-    for (const struct journal_volume *volume = journal_newest(&leaf->journal); volume != NULL;
-         volume = journal_older(volume)) {
-        collection->volume = volume;
-        generation_each(&volume->generation, family, from, to, collect, collection);
+/* The entries point into the journal, so they are valid only while the scanner is open. */
+static struct heap collect_journal(struct leaf_scanner *scanner, struct view from, struct view to) {
+    struct collection collection = {.found = &scanner->found};
+    buffer_clear(&scanner->found);
+    for (struct reader volumes = reader_of(buffer_view(&scanner->volumes)); reader_left(&volumes) > 0;) {
+        read_into(&volumes, (void *)&collection.volume, sizeof(const struct journal_volume *));
+        generation_each(&collection.volume->generation, scanner->family, from, to, collect, &collection);
     }
-    struct heap heap = {(void *)(uintptr_t)buffer_view(&collection->found).data,
-                        buffer_size(&collection->found) / sizeof(struct found)};
+    struct heap heap = {(void *)(uintptr_t)buffer_view(&scanner->found).data,
+                        buffer_size(&scanner->found) / sizeof(struct found)};
     for (size_t place = heap.count / 2; place-- > 0;) {
         sift_down(&heap, place);
     }
@@ -115,14 +116,10 @@ static bool visit_record(struct merge *merge, struct view key, struct view value
     return goes_on && (is_hidden || merge->visit(merge->self, key, value));
 }
 
-/* The iterator has no fixed read-ahead, which it would pay once for every table that overlaps the range. RocksDB reads
- * ahead by itself in a table from which it has taken several blocks in a row. */
-static enum leaf_status scan_tables(struct rocksdb_leaf *leaf, enum leaf_family family, struct view from,
-                                    struct view to, struct merge *merge) {
-    rocksdb_readoptions_t *options = rocksdb_readoptions_create();
-    rocksdb_readoptions_set_fill_cache(options, 0);
-    rocksdb_readoptions_set_iterate_upper_bound(options, text_of(to), to.size);
-    rocksdb_iterator_t *iterator = rocksdb_create_iterator_cf(leaf->database, options, leaf->families[family]);
+static enum leaf_status scan_tables(const struct leaf_scanner *scanner, struct view from, struct view to,
+                                    struct merge *merge) {
+    rocksdb_iterator_t *iterator = scanner->iterator;
+    rocksdb_readoptions_set_iterate_upper_bound(scanner->options, text_of(to), to.size);
     if (from.size == 0) {
         rocksdb_iter_seek_to_first(iterator);
     } else {
@@ -144,11 +141,9 @@ static enum leaf_status scan_tables(struct rocksdb_leaf *leaf, enum leaf_family 
     }
     char *error = NULL;
     rocksdb_iter_get_error(iterator, &error);
-    rocksdb_iter_destroy(iterator);
-    rocksdb_readoptions_destroy(options);
     bool failed = error != NULL;
     if (failed) {
-        rocksdb_leaf_note_damage(leaf, error, family, view_of(reached.key, reached.bytes));
+        rocksdb_leaf_note_damage(scanner->leaf, error, scanner->family, view_of(reached.key, reached.bytes));
     } else if (goes_on) {
         (void)visit_before(merge, NULL);
     }
@@ -156,18 +151,44 @@ static enum leaf_status scan_tables(struct rocksdb_leaf *leaf, enum leaf_family 
     return failed ? LEAF_FAILED : LEAF_DONE;
 }
 
-/* In this order: a volume that is flushed meanwhile is found twice, not missed. */
+/* The volumes are noted before the iterator is made, so one that is flushed meanwhile is found twice, and not missed.
+ * The iterator has no fixed read-ahead, which it would pay once for every table that overlaps a range. RocksDB reads
+ * ahead by itself in a table from which it has taken several blocks in a row. */
+void leaf_scanner_open(struct leaf_scanner *scanner, struct rocksdb_leaf *leaf, enum leaf_family family) {
+    *scanner = (struct leaf_scanner){.leaf = leaf, .family = family, .options = rocksdb_readoptions_create()};
+    journal_reader_join(&leaf->journal, &scanner->reader);
+    journal_look(&leaf->journal, &scanner->reader);
+    for (const struct journal_volume *volume = journal_newest(&leaf->journal); volume != NULL;
+         volume = journal_older(volume)) {
+        buffer_append(&scanner->volumes, (const void *)&volume, sizeof(const struct journal_volume *));
+    }
+    rocksdb_readoptions_set_fill_cache(scanner->options, 0);
+    /* The iterator keeps a pointer to the bound in the options, which may change before each seek. */
+    rocksdb_readoptions_set_iterate_upper_bound(scanner->options, "", 0);
+    scanner->iterator = rocksdb_create_iterator_cf(leaf->database, scanner->options, leaf->families[family]);
+}
+
+void leaf_scanner_close(struct leaf_scanner *scanner) {
+    rocksdb_iter_destroy(scanner->iterator);
+    rocksdb_readoptions_destroy(scanner->options);
+    journal_reader_leave(&scanner->leaf->journal, &scanner->reader);
+    buffer_release(&scanner->volumes);
+    buffer_release(&scanner->found);
+}
+
+enum leaf_status leaf_scanner_read(struct leaf_scanner *scanner, struct view from, struct view to,
+                                   bool (*visit)(void *self, struct view key, struct view value), void *self) {
+    struct merge merge = {.journal = collect_journal(scanner, from, to), .visit = visit, .self = self};
+    const enum leaf_status status = scan_tables(scanner, from, to, &merge);
+    patch_scratch_release(&merge.scratch);
+    return status;
+}
+
 enum leaf_status rocksdb_leaf_scan(struct rocksdb_leaf *leaf, enum leaf_family family, struct view from, struct view to,
                                    bool (*visit)(void *self, struct view key, struct view value), void *self) {
-    struct journal_reader reader = {.epoch = 0};
-    struct collection collection = {.volume = NULL};
-    struct merge merge = {.visit = visit, .self = self};
-    journal_reader_join(&leaf->journal, &reader);
-    journal_look(&leaf->journal, &reader);
-    merge.journal = collect_journal(leaf, family, from, to, &collection);
-    enum leaf_status status = scan_tables(leaf, family, from, to, &merge);
-    journal_reader_leave(&leaf->journal, &reader);
-    patch_scratch_release(&merge.scratch);
-    buffer_release(&collection.found);
+    struct leaf_scanner scanner;
+    leaf_scanner_open(&scanner, leaf, family);
+    const enum leaf_status status = leaf_scanner_read(&scanner, from, to, visit, self);
+    leaf_scanner_close(&scanner);
     return status;
 }

@@ -244,8 +244,16 @@ static void take_completions(struct rocksdb_port *self) {
     atomic_store_explicit(&self->has_completions, false, memory_order_relaxed);
 }
 
+/* The scans of a step go to the threads together, so that they cost one wake-up and can share an iterator. */
+static void start_scans(struct rocksdb_port *self) {
+    if (self->new_scans.first != NULL) {
+        work_queue_push_all(&self->leaf->scans, &self->new_scans);
+    }
+}
+
 static bool port_take(struct leaf_port *port, struct leaf_completion *ret_completion) {
     struct rocksdb_port *self = port_of(port);
+    start_scans(self);
     unpin(self);
     journal_let_go(&self->reader);
     work_recycle(self, self->lent);
@@ -278,6 +286,7 @@ static bool port_take(struct leaf_port *port, struct leaf_completion *ret_comple
 
 static bool port_wait(struct leaf_port *port) {
     struct rocksdb_port *self = port_of(port);
+    start_scans(self);
     if (self->taken.first != NULL) {
         return true;
     }
@@ -308,7 +317,8 @@ static enum leaf_status port_scan_some(struct leaf_port *port, enum leaf_family 
     buffer_append_view(&work->to, to);
     leaf_run_init(&work->run, family, records_most, bytes_most);
     leaf_run_filter(&work->run, pattern);
-    work_queue_push(&self->leaf->scans, &work->item);
+    work->scan_number = atomic_fetch_add(&self->leaf->last_scan_number, 1) + 1;
+    work_list_push(&self->new_scans, &work->item);
     return LEAF_PENDING;
 }
 

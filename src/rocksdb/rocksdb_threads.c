@@ -10,6 +10,8 @@ enum {
     GROUP_BYTES_MOST = 4 * 1024 * 1024,
     INLINE_BYTES_MOST = 256 * 1024,
     READS_AT_ONCE = 16,
+    SHARED_SCAN_BYTES = 64 * 1024, /* scans share an iterator and are completed together, up to these two limits */
+    SHARED_SCAN_MS = 1,
     SYNC_SPREAD_PART = 4, /* of the interval: it may be shorter by so much */
     SYNC_STUCK_MS = 2000,
     SCANS_ALONE_MS = 10000,
@@ -312,21 +314,50 @@ static bool begin_scan(struct rocksdb_leaf *leaf) {
     return is_alone;
 }
 
-void *rocksdb_scanner_main(void *self) {
-    struct rocksdb_leaf *leaf = self;
+/* NULL if none comes by the deadline, or the queue has stopped. */
+static struct rocksdb_work *take_scan(struct rocksdb_leaf *leaf, struct instant deadline) {
     struct work_list list;
-    while (work_queue_take(&leaf->scans, (struct instant){0}, 1, &list)) {
-        struct rocksdb_work *work = work_of(work_list_take(&list));
-        const bool is_alone = begin_scan(leaf);
-        work->status = rocksdb_leaf_scan(leaf, work->family, buffer_view(&work->key), buffer_view(&work->to),
-                                         leaf_run_visit, &work->run);
-        if (leaf->options.read_memory_bytes != 0 &&
-            buffer_size(&work->run.entries.entries) > leaf->options.read_memory_bytes) {
-            atomic_store(&leaf->scans_alone_until_ns, instant_after_ms(instant_now(), SCANS_ALONE_MS).ns);
-        }
-        rocksdb_port_complete(work);
-        if (is_alone) {
-            atomic_store(&leaf->has_lone_scan, false);
+    return work_queue_take(&leaf->scans, deadline, 1, &list) ? work_of(work_list_take(&list)) : NULL;
+}
+
+/* Runs the scan, and those that wait behind it for as long as they are small and quick. A listing scans many small
+ * partitions, and an iterator and a wake-up for each would cost more than their records. Returns a scan that was taken
+ * but needs another iterator, or NULL. */
+static struct rocksdb_work *run_scans(struct rocksdb_leaf *leaf, struct rocksdb_work *work) {
+    const bool is_alone = begin_scan(leaf);
+    const struct instant began = instant_now();
+    const uint64_t last_number = atomic_load(&leaf->last_scan_number); /* later scans must see later writes */
+    struct work_list done = {NULL, NULL};
+    struct leaf_scanner scanner;
+    size_t bytes = 0;
+    ENSURE(work->scan_number <= last_number);
+    leaf_scanner_open(&scanner, leaf, work->family);
+    while (work != NULL && work->scan_number <= last_number && work->family == scanner.family) {
+        work->status =
+            leaf_scanner_read(&scanner, buffer_view(&work->key), buffer_view(&work->to), leaf_run_visit, &work->run);
+        work_list_push(&done, &work->item);
+        bytes += buffer_size(&work->run.entries.entries);
+        const bool goes_on = work->status == LEAF_DONE && bytes < SHARED_SCAN_BYTES &&
+                             instant_now().ns < instant_after_ms(began, SHARED_SCAN_MS).ns;
+        work = goes_on ? take_scan(leaf, began) : NULL;
+    }
+    leaf_scanner_close(&scanner);
+    if (leaf->options.read_memory_bytes != 0 && bytes > leaf->options.read_memory_bytes) {
+        atomic_store(&leaf->scans_alone_until_ns, instant_after_ms(instant_now(), SCANS_ALONE_MS).ns);
+    }
+    for (struct work_item *item; (item = work_list_take(&done)) != NULL;) {
+        rocksdb_port_complete(work_of(item));
+    }
+    if (is_alone) {
+        atomic_store(&leaf->has_lone_scan, false);
+    }
+    return work;
+}
+
+void *rocksdb_scanner_main(void *self) {
+    for (struct rocksdb_work *work; (work = take_scan(self, (struct instant){0})) != NULL;) {
+        while (work != NULL) {
+            work = run_scans(self, work);
         }
     }
     return NULL;

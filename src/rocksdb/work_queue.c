@@ -61,12 +61,21 @@ void work_queue_release(struct work_queue *queue) {
 }
 
 void work_queue_push(struct work_queue *queue, struct work_item *item) {
+    struct work_list list = {NULL, NULL};
+    work_list_push(&list, item);
+    work_queue_push_all(queue, &list);
+}
+
+void work_queue_push_all(struct work_queue *queue, struct work_list *list) {
+    const bool has_several = list->first != list->last;
     pthread_mutex_lock(&queue->mutex);
-    work_list_push(&queue->list, item);
-    bool wake = queue->sleepers > 0;
+    for (struct work_item *item; (item = work_list_take(list)) != NULL;) {
+        work_list_push(&queue->list, item);
+    }
+    const bool wakes = queue->sleepers > 0;
     pthread_mutex_unlock(&queue->mutex);
-    if (wake) {
-        pthread_cond_signal(&queue->filled);
+    if (wakes) {
+        (has_several ? pthread_cond_broadcast : pthread_cond_signal)(&queue->filled);
     }
 }
 

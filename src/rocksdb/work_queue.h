@@ -32,6 +32,8 @@ void work_queue_init(struct work_queue *queue);
 void work_queue_release(struct work_queue *queue);
 
 void work_queue_push(struct work_queue *queue, struct work_item *item);
+/* Empties the list. */
+void work_queue_push_all(struct work_queue *queue, struct work_list *list);
 /* Waits for work, until `deadline` (ns 0: for ever), and takes up to `most` items. False, with an empty list, at the
  * deadline; or when the queue was stopped and is empty. */
 bool work_queue_take(struct work_queue *queue, struct instant deadline, size_t most, struct work_list *ret_list);

@@ -150,7 +150,8 @@ struct leaf_port_operations {
     /* Visits keys in [from, to) in order until `visit` says false. Blocking: start-up, tests and offline tools. */
     enum leaf_status (*scan)(struct leaf_port *port, enum leaf_family family, struct view from, struct view to,
                              bool (*visit)(void *self, struct view key, struct view value), void *self);
-    /* The first records of [from, to): PENDING always, a completion follows. Not for synchronous ports. */
+    /* The first records of [from, to): PENDING always, a completion follows. The scan may not start before the next
+     * take() or wait(). Not for synchronous ports. */
     enum leaf_status (*scan_some)(struct leaf_port *port, enum leaf_family family, struct view from, struct view to,
                                   uint32_t records_most, size_t bytes_most, struct view pattern, uint64_t token);
     /* The bytes of all records. NULL unless they are all in memory. */

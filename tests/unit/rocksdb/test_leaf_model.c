@@ -130,33 +130,46 @@ static void scan_both(struct pair *pair) {
     leaf_batch_release(&transcripts[1].records);
 }
 
-/* The same through the reader thread, in pieces that never part keys of one place. */
+enum { SCANS_AT_ONCE = 6 };
+
+/* The same through the scanning threads, in pieces that never part keys of one place. Scans that are submitted together
+ * may share an iterator. */
 static void scan_some_of_both(struct pair *pair) {
-    uint8_t bytes[2][64];
-    struct view from = random_key(&pair->rng, bytes[0]);
-    struct view to = random_key(&pair->rng, bytes[1]);
-    enum leaf_family family = (enum leaf_family)rng_below(&pair->rng, LEAF_FAMILY_COUNT);
-    uint32_t most = 1 + (uint32_t)rng_below(&pair->rng, 20);
-    size_t bytes_most = 1 + (size_t)rng_below(&pair->rng, 5000);
     struct leaf_port *ports[2] = {pair->disk_port, pair->memory_port};
-    struct leaf_completion completions[2];
-    if (view_compare(from, to) >= 0) {
-        return;
+    struct buffer results[2][SCANS_AT_ONCE] = {0};
+    uint64_t count = 0;
+    for (int attempt = 0; attempt < SCANS_AT_ONCE; attempt++) {
+        uint8_t bytes[2][64];
+        const struct view from = random_key(&pair->rng, bytes[0]);
+        const struct view to = random_key(&pair->rng, bytes[1]);
+        const enum leaf_family family = (enum leaf_family)rng_below(&pair->rng, LEAF_FAMILY_COUNT);
+        const uint32_t most = 1 + (uint32_t)rng_below(&pair->rng, 20);
+        const size_t bytes_most = 1 + (size_t)rng_below(&pair->rng, 5000);
+        if (view_compare(from, to) >= 0) {
+            continue;
+        }
+        for (size_t i = 0; i < 2; i++) {
+            assert_int_equal(
+                ports[i]->operations->scan_some(ports[i], family, from, to, most, bytes_most, VIEW(""), count),
+                LEAF_PENDING);
+        }
+        count++;
     }
-    for (size_t i = 0; i < 2; i++) {
-        assert_int_equal(
-            ports[i]->operations->scan_some(ports[i], family, from, to, most, bytes_most, VIEW(""), ++pair->token),
-            LEAF_PENDING);
-        completions[i] = leaf_await(ports[i]);
-        assert_int_equal(completions[i].kind, LEAF_COMPLETION_SCAN);
-        assert_int_equal(completions[i].status, LEAF_DONE);
-        assert_int_equal(completions[i].token, pair->token);
+    for (size_t i = 0; i < 2 * count; i++) {
+        const struct leaf_completion completion = leaf_await(ports[i % 2]);
+        assert_int_equal(completion.kind, LEAF_COMPLETION_SCAN);
+        assert_int_equal(completion.status, LEAF_DONE);
+        assert_true(completion.token < count);
+        struct buffer *result = &results[i % 2][completion.token];
+        assert_int_equal(buffer_size(result), 0);
+        buffer_append(result, &completion.run->is_full, sizeof(bool));
+        buffer_append(result, completion.run->last_place, completion.run->is_full ? LEAF_PLACE_BYTES : 0);
+        buffer_append_view(result, buffer_view(&completion.run->entries.entries));
     }
-    const struct leaf_run *runs[2] = {completions[0].run, completions[1].run};
-    assert_int_equal(runs[0]->is_full, runs[1]->is_full);
-    assert_true(view_equal(buffer_view(&runs[0]->entries.entries), buffer_view(&runs[1]->entries.entries)));
-    if (runs[0]->is_full) {
-        assert_memory_equal(runs[0]->last_place, runs[1]->last_place, LEAF_PLACE_BYTES);
+    for (size_t i = 0; i < count; i++) {
+        assert_true(view_equal(buffer_view(&results[0][i]), buffer_view(&results[1][i])));
+        buffer_release(&results[0][i]);
+        buffer_release(&results[1][i]);
     }
 }
 

@@ -362,6 +362,101 @@ static void a_large_value_costs_its_neighbours_nothing(void **state) {
     folder_remove(&folder);
 }
 
+static bool count_record(void *self, struct view key, struct view value) {
+    (void)key;
+    (void)value;
+    ++*(size_t *)self;
+    return true;
+}
+
+/* The scanner's iterator does not show the new table. */
+static void a_scanner_keeps_a_memtable_that_is_flushed(void **state) {
+    (void)state;
+    struct folder folder;
+    folder_make_in_memory(&folder);
+    struct rocksdb_leaf *leaf = leaf_open(&folder);
+    struct leaf_port *port = rocksdb_leaf_open_port(leaf, NULL, NULL);
+    leaf_put(port, VIEW("a key of some length"), VIEW("v"), DURABILITY_SYNC, 0);
+    assert_int_equal(leaf_await(port).status, LEAF_DONE);
+    struct leaf_scanner scanner;
+    size_t count = 0;
+    leaf_scanner_open(&scanner, leaf, LEAF_OBJECTS);
+    assert_true(journal_drain(&leaf->journal));
+    assert_int_equal(leaf_scanner_read(&scanner, VIEW("a"), VIEW("b"), count_record, &count), LEAF_DONE);
+    leaf_scanner_close(&scanner);
+    assert_int_equal(count, 1);
+    rocksdb_leaf_close_port(port);
+    assert_true(rocksdb_leaf_close(leaf));
+    folder_remove(&folder);
+}
+
+static void submit_scan(struct leaf_port *port, struct view from, struct view to) {
+    assert_int_equal(port->operations->scan_some(port, LEAF_OBJECTS, from, to, 100, SIZE_MAX, VIEW(""), 0),
+                     LEAF_PENDING);
+}
+
+static size_t count_journal_readers(struct rocksdb_leaf *leaf) {
+    size_t count = 0;
+    pthread_mutex_lock(&leaf->journal.mutex);
+    for (const struct journal_reader *reader = leaf->journal.readers; reader != NULL; reader = reader->next) {
+        count++;
+    }
+    pthread_mutex_unlock(&leaf->journal.mutex);
+    return count;
+}
+
+/* Stops the scanning thread where it takes its next scan. Returns false, and lets it run, unless it has an iterator
+ * there. */
+static bool stop_open_scanner(struct rocksdb_leaf *leaf, size_t idle_readers) {
+    pthread_mutex_lock(&leaf->scans.mutex);
+    (void)nanosleep(&(struct timespec){.tv_nsec = 2 * NS_PER_MS}, NULL);
+    const bool is_open = count_journal_readers(leaf) > idle_readers;
+    if (!is_open) {
+        pthread_mutex_unlock(&leaf->scans.mutex);
+    }
+    return is_open;
+}
+
+/* A thread has an iterator from before the write and its memtable when it takes the scan. */
+static void a_scan_sees_what_was_written_before_it(void **state) {
+    (void)state;
+    struct folder folder;
+    folder_make_in_memory(&folder);
+    struct rocksdb_leaf_options options = rocksdb_leaf_defaults();
+    char text[ROCKSDB_LEAF_TEXT_BYTES] = "";
+    options.reader_threads = 1;
+    struct rocksdb_leaf *leaf = rocksdb_leaf_open(folder.database, &options, text);
+    struct leaf_port *port = rocksdb_leaf_open_port(leaf, NULL, NULL);
+    struct leaf_port *other = rocksdb_leaf_open_port(leaf, NULL, NULL);
+    struct leaf_completion completion;
+    const size_t idle_readers = count_journal_readers(leaf);
+    do {
+        for (int i = 0; i < 1000; i++) {
+            submit_scan(other, VIEW("x"), VIEW("y"));
+        }
+        (void)leaf_await(other);
+    } while (!stop_open_scanner(leaf, idle_readers));
+    journal_end_volume(&leaf->journal);
+    leaf_put(port, VIEW("a key of some length"), VIEW("v"), DURABILITY_SYNC, 0);
+    assert_int_equal(leaf_await(port).status, LEAF_DONE);
+    submit_scan(port, VIEW("a"), VIEW("b"));
+    struct work_list *queue = &leaf->scans.list;
+    struct work_list earlier = *queue;
+    *queue = (struct work_list){NULL, NULL};
+    work_list_push(queue, work_list_take(&CONTAINER_OF(port, struct rocksdb_port, port)->new_scans));
+    pthread_cond_signal(&leaf->scans.filled);
+    pthread_mutex_unlock(&leaf->scans.mutex);
+    assert_int_equal(leaf_await(port).run->entries.count, 1);
+    work_queue_push_all(&leaf->scans, &earlier);
+    while (other->operations->wait(other)) {
+        (void)other->operations->take(other, &completion);
+    }
+    rocksdb_leaf_close_port(other);
+    rocksdb_leaf_close_port(port);
+    assert_true(rocksdb_leaf_close(leaf));
+    folder_remove(&folder);
+}
+
 static size_t bytes_of_spares(const struct work_list *spares) {
     size_t bytes = 0;
     for (const struct work_item *item = spares->first; item != NULL; item = item->next) {
@@ -490,6 +585,8 @@ int main(void) {
         cmocka_unit_test(only_the_format_mark_keeps_older_programs_out),
         cmocka_unit_test(a_large_value_costs_its_neighbours_nothing),
         cmocka_unit_test(a_burst_of_reads_leaves_no_buffers_for_later_writes),
+        cmocka_unit_test(a_scanner_keeps_a_memtable_that_is_flushed),
+        cmocka_unit_test(a_scan_sees_what_was_written_before_it),
         cmocka_unit_test(a_clean_stop_is_known_after_a_restart),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
