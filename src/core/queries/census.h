@@ -1,11 +1,10 @@
-/* The census: what the whole cluster has, told by any one of its nodes. Most applications know one address, and what
- * they clear or count by SCAN, KEYS and DBSIZE there must not be a part of it. The node asks replicas for their
- * *shares* (listing.h) in rounds, until they cover every partition (census_plan.h), and then combines them.
+/* A cluster-wide scan. Most applications know one address, so SCAN, KEYS and DBSIZE on any node must cover the whole
+ * cluster. The node asks replicas for their *shares* (listing.h) in rounds, until these cover every partition
+ * (census_plan.h), and then combines them.
  *
- * A key is told if a GET would find it. So each partition is asked of R of its owners, and of two copies the later one
- * says whether there is a key: an owner that was away, is slow or was wiped hides nothing, and brings nothing back. An
- * owner that may lack some of a partition counts for it only where all owners have spoken, as with reads. Of counts,
- * which cannot be merged, all owners in reach are asked, and the middle one is told; of two the greater.
+ * A key is listed if a GET would find it. Each partition therefore needs R replicas, and the latest copy of a key says
+ * whether it exists. A replica that is catching up counts only if all replicas have answered, as in a read. Counts
+ * cannot be merged, so DBSIZE asks all reachable replicas and takes the median.
  *
  * Only the first of those replicas lists its keys. The others are *verifiers*, and send their Merkle roots. A verifier
  * whose root equals the one from before the first replica's scan has nothing that the scan could miss, so it counts as
@@ -14,10 +13,10 @@
  * A collection's copy can have the latest write and lack an earlier one, which may have emptied or filled it. If no
  * complete copy is as recent, the key is read like any other, which merges the copies.
  *
- * Keys are in the order of partitions, and of places within one. Each answer says how far it reaches; what is told is
- * what lies before the least of these places, which is the cursor: it depends on nobody, so a key that is there from
- * the first call to the last is told, once, whoever dies or comes back meanwhile and whichever node is asked next. How
- * many partitions one question is about goes by how many keys this node has in its own. */
+ * Keys are ordered by partition, and then by hash. Each share says how far it reaches. The reply has the keys before
+ * the least of these positions, which is the next cursor. A cursor depends on no node, so a key that exists throughout
+ * is returned once, whichever nodes fail or are asked. The node estimates from its own key counts how many partitions
+ * to ask about. */
 #ifndef GRAMME_CORE_QUERIES_CENSUS_H
 #define GRAMME_CORE_QUERIES_CENSUS_H
 
