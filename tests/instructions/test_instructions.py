@@ -37,6 +37,8 @@ def api(operation, **fields):
 WORKLOADS = {
     "GET": lambda n: f"GET key{n % KEYS} -> {VALUE}",
     "SET": lambda n: f"SET key{n % KEYS} {VALUE} -> OK",
+    # Its log keeps all entries since the last fsync.
+    "INCR of one key, without fsync": lambda n: "INCR weak:count -> *",
     "HSET": lambda n: f"HSET hash{n % 2} field{n % KEYS} {n:064} -> 0..1",
     "PutItem": lambda n: api("PutItem", TableName="items", Item={"id": {"N": str(n % KEYS)}, "v": {"S": f"{n:064}"}}),
 }
@@ -56,7 +58,7 @@ def is_ours(path):
 
 
 def count_instructions(lines):
-    preparation = ["nodes A B C", f"A: {CREATE_TABLE}"]
+    preparation = ["nodes A B C", f"A: {CREATE_TABLE}", "A: GRAMME.KEYSPACE SET weak: durability interval -> OK"]
     for workload in ("SET", "HSET", "PutItem"):
         preparation += in_turn(workload, range(KEYS))
     total = 0

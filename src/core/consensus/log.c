@@ -49,6 +49,7 @@ static void free_entry(struct log_memory *memory, struct log_entry *entry) {
 void partition_log_drop(struct partition_log *log, struct log_entry *entry) {
     ENSURE(log->entry_bytes >= entry->bytes.size);
     log->entry_bytes -= entry->bytes.size;
+    log->merged_until = entry == log->merged_until ? NULL : log->merged_until;
     list_remove(&entry->link);
     if (entry->merge.running == 0) {
         free_entry(log->receipts.memory, entry);
@@ -68,6 +69,28 @@ struct log_entry *partition_log_next(const struct partition_log *log, const stru
     struct list_node *node = previous != NULL ? previous->link.next : log->entries.head.next;
     node = node == &log->entries.head ? log->prepared.head.next : node;
     return node == &log->prepared.head ? NULL : CONTAINER_OF(node, struct log_entry, link);
+}
+
+static struct log_entry *entry_after(const struct partition_log *log, const struct log_entry *previous) {
+    return ITEM_OF(previous != NULL ? list_next(&log->entries, &previous->link) : list_first(&log->entries),
+                   struct log_entry, link);
+}
+
+static struct log_entry *last_of_merged(const struct partition_log *log) {
+    struct log_entry *last = log->merged_until;
+    ENSURE(last == NULL || log_entry_is_merged(last));
+    for (struct log_entry *next; (next = entry_after(log, last)) != NULL && log_entry_is_merged(next);) {
+        last = next;
+    }
+    return last;
+}
+
+void partition_log_skip_merged(struct partition_log *log) {
+    log->merged_until = last_of_merged(log);
+}
+
+struct log_entry *partition_log_first_unmerged(const struct partition_log *log) {
+    return entry_after(log, last_of_merged(log));
 }
 
 struct log_entry *partition_log_find_prepared(const struct partition_log *log, struct attempt_id id) {

@@ -51,7 +51,8 @@ struct partition_log {
     struct log_head head;
     struct list entries;
     struct list prepared;
-    size_t entry_bytes; /* of both lists */
+    struct log_entry *merged_until; /* it and all entries before it are merged; or NULL */
+    size_t entry_bytes;             /* of both lists */
     struct log_receipts receipts;
 };
 
@@ -78,6 +79,11 @@ static inline bool log_entry_is_merged(const struct log_entry *entry) {
 
 /* Visits the entries, and then the prepared ones. Returns the first if `previous` is NULL, and NULL after the last. */
 struct log_entry *partition_log_next(const struct partition_log *log, const struct log_entry *previous);
+/* With weak durability, a busy partition keeps thousands of merged entries until the next fsync. This notes the merged
+ * ones at the front, so that partition_log_first_unmerged() need not pass them again. */
+void partition_log_skip_merged(struct partition_log *log);
+/* NULL if all entries are merged. Prepared entries do not count. */
+struct log_entry *partition_log_first_unmerged(const struct partition_log *log);
 /* NULL if the log has no undecided entry with that id. */
 struct log_entry *partition_log_find_prepared(const struct partition_log *log, struct attempt_id id);
 /* Whether an undecided entry has a receipt with that id. */

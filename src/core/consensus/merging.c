@@ -138,7 +138,8 @@ void merging_advance(struct shard *shard, struct acceptor *acceptor) {
     }
     ENSURE(acceptor->commit <= acceptor->log.head.index);
     acceptor->is_merging = true;
-    LIST_FOR_EACH (struct log_entry, entry, link, &acceptor->log.entries) {
+    for (struct log_entry *entry = partition_log_first_unmerged(&acceptor->log); entry != NULL;
+         entry = ITEM_OF(list_next(&acceptor->log.entries, &entry->link), struct log_entry, link)) {
         if (entry->index <= acceptor->commit || (entry->merge.is_certain && !is_in_order)) {
             begin_writes(shard, acceptor, entry, leads);
         }
@@ -147,18 +148,15 @@ void merging_advance(struct shard *shard, struct acceptor *acceptor) {
         }
     }
     acceptor->is_merging = false;
+    partition_log_skip_merged(&acceptor->log);
     if (!list_empty(&acceptor->log.entries) && merging_position(acceptor) > acceptor->following.merged) {
         acceptor_report_merges(shard, acceptor);
     }
 }
 
 uint64_t merging_position(const struct acceptor *acceptor) {
-    LIST_FOR_EACH (const struct log_entry, entry, link, &acceptor->log.entries) {
-        if (!log_entry_is_merged(entry)) {
-            return min_u64(acceptor->commit, entry->index - 1);
-        }
-    }
-    return acceptor->commit;
+    const struct log_entry *unmerged = partition_log_first_unmerged(&acceptor->log);
+    return unmerged != NULL ? min_u64(acceptor->commit, unmerged->index - 1) : acceptor->commit;
 }
 
 bool merging_drop_retired(struct shard *shard, struct acceptor *acceptor) {
