@@ -36,12 +36,13 @@ static void replace_reply(struct front *front, struct pending *read, struct view
     read->reply = blob_copy(&front->blobs, reply);
 }
 
-/* Unlike a limit or a shortage of memory, a fault must not make a read show a part of a transaction. */
+/* Only a limit or a shortage of memory may make a read show a part of a transaction. Any other failure is a fault. */
 static bool has_met_fault(const struct result *result) {
-    const bool has_waited_in_vain = result->reason == REASON_LONG_LOCK || result->reason == REASON_LOCK_TIMEOUT ||
-                                    result->reason == REASON_QUEUE_MOVES || result->reason == REASON_LONG_WRITE;
-    return result->outcome == OUTCOME_NOQUORUM || result->outcome == OUTCOME_NOREPLICAS ||
-           (result->outcome == OUTCOME_REFUSED && result->reason == REASON_NONE) || has_waited_in_vain;
+    const enum reason reason = result->reason;
+    const bool exceeds_limit = reason_is_limit(reason) || reason == REASON_NEEDS_STEPS || reason == REASON_MIXED_KEYS;
+    const bool lacks_memory =
+        result->outcome == OUTCOME_BUSY && (reason == REASON_NONE || reason == REASON_MEMORY_FULL);
+    return !exceeds_limit && !lacks_memory;
 }
 
 /* No command has begun since the transaction did, so it has a reply for each read that still has its arguments. */

@@ -44,6 +44,31 @@ static void test_late_rereads_keep_their_first_try(void **state) {
     assert_int_equal(world->last.first_try.ns, world->now.ns - 5 * NS_PER_S);
 }
 
+/* The key a has changed while MGET was reading, and the transaction that should read both keys again is refused. */
+static void expect_after_refused_reread(struct world *world, struct result refusal, const char *reply) {
+    const struct result recent = {.outcome = OUTCOME_DONE, .unchanged_us = 1};
+    world_send(world, "MGET a b\r\n");
+    world_release(world, 1);
+    world->front->port.has_leaders = true;
+    front_complete(world->front, world->held[0].token, &recent, world->now, world->wall, &world->arena);
+    assert_int_equal(world->last.kind, OPERATION_PROGRAM);
+    front_complete(world->front, world->held[1].token, &refusal, world->now, world->wall, &world->arena);
+    world->held_count = 0;
+    expect(world, reply);
+}
+
+static void test_only_a_limit_lets_torn_reads_stand(void **state) {
+    static const char error[] = "-NOQUORUM the keys changed while they were read, and too few of their replicas "
+                                "answered in time to read them together\r\n";
+    struct world *world = *state;
+    world->front->options.ordering = ORDERING_BULK;
+    world->holds = true;
+    expect_after_refused_reread(world, result_refused(REASON_LIMIT, VIEW("ERR")), "*2\r\n$-1\r\n$-1\r\n");
+    expect_after_refused_reread(world, (struct result){.outcome = OUTCOME_BUSY}, "*2\r\n$-1\r\n$-1\r\n");
+    expect_after_refused_reread(world, result_refused(REASON_STORE_FAILED, VIEW("ERR")), error);
+    expect_after_refused_reread(world, result_refused(REASON_DISK_FULL, VIEW("ERR")), error);
+}
+
 static void test_random_order(void **state) {
     struct world *world = *state;
     struct rng rng;
@@ -719,6 +744,7 @@ int main(void) {
         WORLD_TEST(test_multi),
         WORLD_TEST(test_moved),
         WORLD_TEST(test_late_rereads_keep_their_first_try),
+        WORLD_TEST(test_only_a_limit_lets_torn_reads_stand),
         WORLD_TEST(test_multi_aborts),
         WORLD_TEST(test_multi_in_flight),
         WORLD_TEST(test_long_multi),
