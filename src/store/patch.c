@@ -36,33 +36,12 @@ static size_t common_suffix(const uint8_t *a, const uint8_t *b, size_t max) {
     return size;
 }
 
-typedef uint8_t byte_vector __attribute__((vector_size(16)));
-
-/* Whether the anchor's first and last byte both match at any of the next sixteen places. */
-static bool may_begin_near(const uint8_t *at, const uint8_t *anchor) {
-    byte_vector firsts;
-    byte_vector lasts;
-    uint64_t halves[2];
-    memcpy(&firsts, at, sizeof(firsts));
-    memcpy(&lasts, at + ANCHOR_BYTES - 1, sizeof(lasts));
-    const byte_vector matches = (byte_vector)((firsts == anchor[0]) & (lasts == anchor[ANCHOR_BYTES - 1]));
-    memcpy(halves, &matches, sizeof(halves));
-    return (halves[0] | halves[1]) != 0;
-}
-
-/* memmem() prepares a table for each call, which costs several times as much as searching so short a window. memchr()
- * would stop at every few bytes of a text. */
+/* memmem() prepares a table for each call, which costs several times as much as searching so short a window. */
 static const uint8_t *search(const uint8_t *start, size_t window, const uint8_t *anchor) {
-    const size_t places = window >= ANCHOR_BYTES ? window - ANCHOR_BYTES + 1 : 0;
-    for (size_t from = 0; from < places; from += sizeof(byte_vector)) {
-        const size_t to = min_u64(from + sizeof(byte_vector), places);
-        if (to - from == sizeof(byte_vector) && !may_begin_near(start + from, anchor)) {
-            continue;
-        }
-        for (const uint8_t *at = start + from; at < start + to; at++) {
-            if (memcmp(at, anchor, ANCHOR_BYTES) == 0) {
-                return at;
-            }
+    const uint8_t *end = start + (window >= ANCHOR_BYTES ? window - ANCHOR_BYTES + 1 : 0);
+    for (const uint8_t *at = start; (at = memchr(at, anchor[0], (size_t)(end - at))) != NULL; at++) {
+        if (memcmp(at, anchor, ANCHOR_BYTES) == 0) {
+            return at;
         }
     }
     return NULL;
