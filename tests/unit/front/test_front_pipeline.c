@@ -53,7 +53,9 @@ static void expect_after_refused_reread(struct world *world, struct result refus
     front_complete(world->front, world->held[0].token, &recent, world->now, world->wall, &world->arena);
     assert_int_equal(world->last.kind, OPERATION_PROGRAM);
     front_complete(world->front, world->held[1].token, &refusal, world->now, world->wall, &world->arena);
-    world->held_count = 0;
+    while (world->held_count > 0) {
+        buffer_release(&world->held[--world->held_count].bytes);
+    }
     expect(world, reply);
 }
 
